@@ -369,7 +369,7 @@ fn no_verb_takes_any_200_for_success() {
         &["intent", "list"],
         &["intent", "submit", "--resource", "crm.contacts"],
         &["audit", "show", id],
-        &["audit", "entries"],
+        &["audit", "query"],
         &["audit", "checkpoint"],
         &["policy", "apply", policies.to_str().unwrap()],
         &["policy", "list"],

@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 use super::{assert_fails, json, stdout, words};
 use crate::support::ports::base_port;
-use crate::support::{Dev, Process, fixture, http, log_file, qgate, until};
+use crate::support::{Dev, Process, fixture, log_file, qgate, until};
 
 /// The policies hold more than 100 records for `crm.contacts`.
 fn submit(dev: &Dev, resource: &str, records: u32) -> String {
@@ -45,15 +45,6 @@ fn lists_are_filtered_by_phase_and_resource() {
     }
     assert_fails(&run("intent list --status held --phase failed"), 2, "different phases");
     assert_fails(&run("intent list --status waiting"), 1, "held, allowed");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_gate_without_the_resource_filter_gives_no_list() {
-    let message = "resource: no such query parameter; there are status, phase";
-    let refusal = json!({ "error": "invalid_request", "message": message, "field": "resource" });
-    let gate = http::serve(move |_| (400, refusal.clone())).await;
-    let done = qgate().args(words("intent list --resource a --endpoint")).arg(gate).output();
-    assert_fails(&done.unwrap(), 1, "too old for --resource");
 }
 
 #[test]

@@ -10,10 +10,8 @@ use tempfile::TempDir;
 use tokio_postgres::Client;
 
 use super::{apply, as_admin, assert_problems, doctor, find, printed_sql, text};
-use crate::support::http::serve;
 use crate::support::node::{LOOPBACK, Node};
 use crate::support::postgres::Postgres;
-use crate::support::qgate;
 
 const TABLES: &str = "CREATE ROLE open LOGIN; \
     CREATE TABLE notes (id int PRIMARY KEY, body text, author text); \
@@ -55,31 +53,6 @@ async fn put_warns_on_stderr_until_its_sql_has_run() {
     assert_eq!(strict.status.code(), Some(1));
     database.batch_execute(undo).await.unwrap();
     assert_eq!(text(&as_admin(&node, &put).stderr), "");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn an_older_gate_gives_no_warning_and_no_report() {
-    let url = serve(|request| match request.line.starts_with("PUT ") {
-        true => {
-            let mut saved = json!({ "name": "a", "kind": "worker", "promise": "", "digest": "" });
-            let set = json!({ "version": 1, "set_digest": "", "changed": true, "warnings": [] });
-            saved.as_object_mut().unwrap().extend(set.as_object().unwrap().clone());
-            (201, saved)
-        }
-        false => (404, json!({ "error": "Not found", "code": "not_found", "message": "no route" })),
-    });
-    let (url, home) = (url.await, TempDir::new().unwrap());
-    fs::write(home.path().join("a.yaml"), "kind: worker").unwrap();
-    let run = |words: &[&str]| {
-        let mut command = qgate();
-        command.current_dir(home.path()).env("QGATE_ENDPOINT", &url).env("QGATE_API_KEY", "key");
-        tokio::task::block_in_place(|| command.args(words).output().unwrap())
-    };
-    let put = run(&["destination", "put", "a", "a.yaml"]);
-    assert_eq!((put.status.code(), text(&put.stderr)), (Some(0), String::new()));
-    let doctor = run(&["doctor"]);
-    assert_eq!(doctor.status.code(), Some(1));
-    assert!(text(&doctor.stderr).contains("too old"), "{doctor:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

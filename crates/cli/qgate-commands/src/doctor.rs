@@ -5,7 +5,7 @@ use std::time::Duration;
 use api::{CheckResult, DoctorCheck, DoctorReport, DoctorRequest};
 use clap::Args;
 use client::{Client, Error, Request, TypedBody};
-use qgate_terminal::failure::{Exit, Failure, Outcome};
+use qgate_terminal::failure::{Exit, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{harmless, json as print_json, line, note};
 use types::words::counted;
@@ -64,12 +64,7 @@ pub(crate) async fn run(global: &Global, args: DoctorArgs) -> Outcome {
     if !is_json {
         note("Checking from every voter, which takes less than a minute");
     }
-    let TypedBody { data: report, body } = ask(&client, &request).await.map_err(|error| {
-        if is_older_gate(&error) {
-            return Failure::refused("this gate is too old for `qgate doctor`").next("upgrade it");
-        }
-        Failure::from(error)
-    })?;
+    let TypedBody { data: report, body } = ask(&client, &request).await?;
     if is_json {
         print_json(&body);
     } else {
@@ -81,7 +76,7 @@ pub(crate) async fn run(global: &Global, args: DoctorArgs) -> Outcome {
 
 /// Prints on stderr the problems and warnings that `qgate doctor` has for some changed things.
 ///
-/// The change is made already, so this never fails. It says nothing if the gate is too old.
+/// The change is made already, so this never fails.
 pub(crate) async fn warn_about_changes(client: &Client, changed: &[(Changed, &str)]) {
     let mut request = DoctorRequest::default();
     for (kind, name) in changed {
@@ -98,7 +93,6 @@ pub(crate) async fn warn_about_changes(client: &Client, changed: &[(Changed, &st
     }
     let lines = match ask(client, &request).await {
         Ok(answer) => warning_lines(&answer.data),
-        Err(error) if is_older_gate(&error) => Vec::new(),
         Err(error) => vec![format!("warning: `qgate doctor` could not try the change: {error}")],
     };
     lines.iter().for_each(|text| note(&harmless(text)));
@@ -106,10 +100,6 @@ pub(crate) async fn warn_about_changes(client: &Client, changed: &[(Changed, &st
 
 async fn ask(client: &Client, request: &DoctorRequest) -> Result<TypedBody<DoctorReport>, Error> {
     client.fetch(Request::post(&["v1", "doctor"], request).patience(PATIENCE)).await
-}
-
-fn is_older_gate(error: &Error) -> bool {
-    matches!(error, Error::Refused(refusal) if [404, 405].contains(&refusal.status))
 }
 
 /// No line is wrapped, so that SQL can be copied as it is.

@@ -27,7 +27,7 @@ pub(crate) struct MatchArgs {
     #[arg(long)]
     agent: Option<String>,
     /// Only intents for this resource, by name or pattern, e.g. 'crm.*'
-    #[arg(long, alias = "destination")]
+    #[arg(long)]
     resource: Option<String>,
     /// Only intents of this run, which is a conversation or job that the agent has named,
     /// e.g. nightly-42

@@ -8,13 +8,11 @@ use std::io::Read;
 use std::path::Path;
 
 use clap::Args;
-use client::{Client, Method, NewerMember, Page, Request};
+use client::{Client, Method, Page, Request};
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::files;
 use qgate_terminal::global::Global;
-use qgate_terminal::output::{
-    Column, cell, harmless, json as print_json, line, note, without_values,
-};
+use qgate_terminal::output::{Column, cell, harmless, json as print_json, line, note};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use types::limits::SETTING_BYTES_MAX;
@@ -75,11 +73,7 @@ pub(crate) async fn list<P: Page + DeserializeOwned>(
     let answer = global.client()?.get(&["v1", kind.route]).await?;
     let api::SetVersion { version, .. } = answer.read()?;
     let (mut page, output) = (answer.typed::<P>()?, global.output());
-    let mut columns = columns.to_vec();
-    if !page.rows_have(NewerMember::Groups) {
-        without_values(&mut columns, "groups");
-    }
-    output.rows(&page.body, page.data.rows(), &columns);
+    output.rows(&page.body, page.data.rows(), columns);
     output.say(&format!("\nversion {version}, for --if-version"));
     Ok(Exit::Done)
 }

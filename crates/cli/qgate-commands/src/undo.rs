@@ -118,7 +118,7 @@ pub(crate) async fn run(global: &Global, args: UndoArgs) -> Outcome {
     }
     let exception =
         |id: &String| api::UndoException { record: id.clone(), resource: None, table: None };
-    // An older node refuses the field.
+    // An idempotency key is bound to the body, so an empty list stays out of it.
     let except =
         (!args.except.is_empty()).then(|| args.except.iter().map(exception).collect::<Vec<_>>());
     let request = api::UndoPlanRequest {

@@ -102,7 +102,7 @@ pub enum Claim {
 }
 
 impl Gate {
-    /// Submits a call, or joins the equal one that is open. An older gate returns no order.
+    /// Submits a call, or joins the equal one that is open.
     pub async fn submit(&self, call: Submission<'_>) -> Result<Submitted, Error> {
         self.submit_body(self.body(&call), call).await
     }

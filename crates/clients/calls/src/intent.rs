@@ -120,7 +120,7 @@ pub struct Intent {
     pub held_back: Option<String>,
     /// Whether it cannot be decided until the gate has read its target.
     pub awaits_preview: bool,
-    /// What has to happen next. An older gate does not say.
+    /// What has to happen next.
     pub(crate) waiting_for: Option<api::WaitingFor>,
     /// Whether it is open, and the gate carries it out by itself once it is allowed. A repeat of
     /// the call could then write a second time.

@@ -36,11 +36,8 @@ impl Fingerprint {
 }
 
 impl Gate {
-    /// The ids and phases of the open intents for the wanted tools.
-    pub async fn open(
-        &self,
-        is_wanted: impl Fn(&str) -> bool,
-    ) -> Result<Vec<(String, Phase)>, Error> {
+    /// The ids and phases of the open intents of its tools.
+    pub async fn open(&self) -> Result<Vec<(String, Phase)>, Error> {
         let mut open = Vec::new();
         // In the order in which an intent passes them, so that none slips between two lists.
         for phase in [Phase::Held, Phase::Allowed, Phase::Claimed, Phase::InDoubt] {
@@ -52,9 +49,7 @@ impl Gate {
                     .query_if("before", before);
                 let page: api::IntentList = self.client.fetch(request).await?.data;
                 let rows = page.intents.into_iter().map(|row| row.summary);
-                let own = rows.filter(|row| {
-                    self.tool_in(row, &Value::Null).is_some_and(|tool| is_wanted(&tool))
-                });
+                let own = rows.filter(|row| self.tool_in(row, &Value::Null).is_some());
                 open.extend(own.map(|row| (row.id, phase)));
                 before = page.next;
                 if before.is_none() || open.len() >= full {

@@ -51,20 +51,22 @@ pub fn is_superseded(error: &Error) -> bool {
 }
 
 impl Gate {
-    /// Returns `None` if no start is recorded, or the gate's release or feature level is too old.
+    /// Returns `None` if no start is recorded.
     pub async fn starts(&self, run: &str) -> Result<Option<Starts>, Error> {
-        if_recorded(self.fetch_starts(Request::get(&["v1", "runs", run])).await)
+        match self.fetch_starts(Request::get(&["v1", "runs", run])).await {
+            Err(Error::Refused(refusal)) if refusal.status == 404 => Ok(None),
+            answer => answer.map(Some),
+        }
     }
 
-    /// Adds a program to the present start. Returns `None` if the gate is too old.
-    pub async fn join_start(&self, run: &str) -> Result<Option<Starts>, Error> {
-        if_recorded(self.change_run(run, "join", api::RunRequest::default()).await)
+    /// Adds a program to the present start.
+    pub async fn join_start(&self, run: &str) -> Result<Starts, Error> {
+        self.change_run(run, "join", api::RunRequest::default()).await
     }
 
     /// Makes a new start. From now on the gate refuses the submits and claims of earlier ones.
-    /// Returns `None` if it is too old for that.
-    pub async fn supersede(&self, run: &str) -> Result<Option<Starts>, Error> {
-        if_recorded(self.change_run(run, "supersede", api::RunRequest::default()).await)
+    pub async fn supersede(&self, run: &str) -> Result<Starts, Error> {
+        self.change_run(run, "supersede", api::RunRequest::default()).await
     }
 
     /// Records that a new start runs its program.
@@ -127,16 +129,5 @@ impl Gate {
             left_out_from_ms: ms(run.left_out_from)?,
             optional_ms: ms(run.optional_from)?.zip(ms(run.optional_until)?),
         })
-    }
-}
-
-fn if_recorded(answer: Result<Starts, Error>) -> Result<Option<Starts>, Error> {
-    match answer {
-        Err(Error::Refused(refusal))
-            if refusal.status == 404 || refusal.is("feature_level_too_low") =>
-        {
-            Ok(None)
-        }
-        answer => answer.map(Some),
     }
 }

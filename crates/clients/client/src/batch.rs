@@ -22,8 +22,6 @@ use crate::send::Client;
 const PATIENCE: Duration = Duration::from_secs(30);
 /// The field that holds a line's idempotency key.
 const KEY: &str = field!(IntentFields, request_key).name();
-/// Asks the gate to look for the numbered keys too.
-const FORMER_KEY: &str = "former_key";
 const KEY_SPELLINGS: [&str; 2] = [KEY, REQUEST_KEY_ALIAS.name()];
 
 /// How the lines of a batch get their keys.
@@ -94,8 +92,7 @@ impl Client {
         self.submit_keyed_batch(lines, BatchKeys { key, ..BatchKeys::default() })
     }
 
-    /// The same with a choice of keys. A gate below feature level 17 gets numbered keys in any
-    /// case, because it could not recognise a batch that was first sent with those.
+    /// The same with a choice of keys.
     ///
     /// # Errors
     /// As [`Client::submit_batch`].
@@ -104,14 +101,7 @@ impl Client {
         lines: &'a str,
         keys: BatchKeys<'a>,
     ) -> BoxFuture<'a, Result<Vec<BatchLine>, Error>> {
-        Box::pin(async move {
-            match self.send_batch(lines, keys).await {
-                Err(Error::Refused(refusal)) if keys.of_lines.is_some() && is_old(&refusal) => {
-                    self.send_batch(lines, BatchKeys { of_lines: None, ..keys }).await
-                }
-                answered => answered,
-            }
-        })
+        Box::pin(self.send_batch(lines, keys))
     }
 
     async fn send_batch(&self, lines: &str, keys: BatchKeys<'_>) -> Result<Vec<BatchLine>, Error> {
@@ -123,7 +113,6 @@ impl Client {
         let text: Vec<_> = lines.trim_end().split('\n').enumerate().map(with_key).collect();
         let sent = text.len();
         let request = Request::new(Method::Post, &["v1", "intents", "batch"])
-            .query_if(FORMER_KEY, of_lines.map(|_| key))
             .query_if("key_lifetime", lifetime);
         let request = request.lines(text.join("\n").into_bytes()).patience(PATIENCE);
         let answer: ApiResponse = self.send_under(&request, Some(key)).await?;
@@ -140,11 +129,6 @@ impl Client {
         let lines = found.into_iter().map(BatchLine::of).collect::<Option<_>>();
         lines.ok_or_else(|| not_a_gate("a line without an intent and a known status".to_owned()))
     }
-}
-
-/// Whether the gate has refused a batch because it does not support `former_key`.
-fn is_old(refusal: &Refusal) -> bool {
-    refusal.code.as_deref() == Some("feature_level_too_low") || refusal.body["field"] == FORMER_KEY
 }
 
 /// The line with this key unless it has one, inserted as text so that the rest keeps its bytes.

@@ -33,7 +33,7 @@ pub use events::{Event, Events};
 pub use intents::{Decision, Resolution, Submission, Submitted, Verdict};
 pub use pages::Page;
 pub use previews::{awaits_preview, is_being_previewed};
-pub use released::{NewerMember, ReleasedForm};
+pub use released::ReleasedForm;
 pub use request::{Method, Request, fresh_key};
 pub use send::Client;
 pub use settings::Settings;

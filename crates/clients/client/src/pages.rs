@@ -3,7 +3,6 @@
 use serde_json::Value;
 
 use crate::answer::TypedBody;
-use crate::released::NewerMember;
 
 /// An answer that contains a list of rows.
 pub trait Page {
@@ -43,11 +42,6 @@ pages! {
 }
 
 impl<P: Page> TypedBody<P> {
-    /// Whether the gate is new enough to send this member in the rows.
-    pub fn rows_have(&self, member: NewerMember) -> bool {
-        member.is_in(&self.body[P::LIST][0])
-    }
-
     /// Removes the rows, and returns each with its JSON.
     pub fn take_rows(&mut self) -> Vec<TypedBody<P::Row>> {
         let bodies = self.body.get_mut(P::LIST).and_then(Value::as_array_mut);

@@ -22,13 +22,10 @@ pub fn awaits_preview(phase: &api::Phase, reasons: &[api::Reason]) -> bool {
     *phase == api::Phase::Held && reasons.iter().any(|reason| reason.rule == "preview_pending")
 }
 
-/// The same for an intent that was read. An older gate says it only in the reasons.
+/// The same for an intent that was read.
 #[must_use]
 pub fn is_being_previewed(intent: &api::Intent) -> bool {
-    match &intent.waiting_for {
-        Some(waiting) => waiting.cause.as_deref() == Some("preview"),
-        None => awaits_preview(&intent.summary.phase, &intent.reasons),
-    }
+    intent.waiting_for.as_ref().is_some_and(|waiting| waiting.cause.as_deref() == Some("preview"))
 }
 
 impl Client {

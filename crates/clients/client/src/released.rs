@@ -1,4 +1,4 @@
-//! What the types of `api` do not express about earlier releases.
+//! The form in which every release has sent the bodies of its requests.
 //!
 //! The gate binds an idempotency key to the body as it was sent, with its nulls and its spellings.
 //! A request that is repeated after an upgrade of the client must therefore keep both.
@@ -98,45 +98,6 @@ impl ReleasedForm for api::QuotaRequest {
         field!(Self, intents_per_day).name(),
         field!(Self, stored_bytes_per_day).name(),
     ];
-}
-
-/// A member that older gates leave out, where that means something else than null or empty.
-#[derive(Debug, Clone, Copy)]
-pub enum NewerMember {
-    /// [`api::Submitted::held_back`].
-    HeldBack,
-    /// [`api::QueueIntent::rejected_before`].
-    RejectedBefore,
-    /// [`api::QueueGroup::operations`].
-    Operations,
-    /// [`api::QueueGroup::outliers`].
-    Outliers,
-    /// [`api::Group::members_by_claim`].
-    MembersByClaim,
-    /// [`api::CompiledChannel::groups`].
-    Groups,
-    /// [`api::Cluster::certificates`].
-    Certificates,
-    /// [`api::Simulation::carried_out`].
-    CarriedOut,
-}
-
-impl NewerMember {
-    /// Whether the gate sent the member in this object.
-    #[must_use]
-    pub fn is_in(self, object: &Value) -> bool {
-        let name = match self {
-            Self::HeldBack => field!(api::Submitted, held_back).name(),
-            Self::RejectedBefore => field!(api::QueueIntent, rejected_before).name(),
-            Self::Operations => field!(api::QueueGroup, operations).name(),
-            Self::Outliers => field!(api::QueueGroup, outliers).name(),
-            Self::MembersByClaim => field!(api::Group, members_by_claim).name(),
-            Self::Groups => field!(api::CompiledChannel, groups).name(),
-            Self::Certificates => field!(api::Cluster, certificates).name(),
-            Self::CarriedOut => field!(api::Simulation, carried_out).name(),
-        };
-        object.get(name).is_some()
-    }
 }
 
 #[cfg(test)]

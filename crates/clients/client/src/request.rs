@@ -141,7 +141,7 @@ impl Request {
         selection.pairs().fold(self, |request, (name, value)| request.query(name, value))
     }
 
-    /// With the run of the intents that it submits. Older gates ignore it.
+    /// With the run of the intents that it submits.
     #[must_use]
     pub fn run(self, run: &str) -> Self {
         self.header("Gate-Run", utf8_percent_encode(run, NON_ALPHANUMERIC).to_string())

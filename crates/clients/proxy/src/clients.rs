@@ -22,8 +22,7 @@ use crate::resume::Start;
 pub(crate) const RUN_SEPARATOR: &str = "~";
 /// Separates the name of a resumed run from the id of its attempt.
 pub(crate) const ATTEMPT_SEPARATOR: &str = "~resume-";
-/// Begins what follows that separator if the program only shares a start of a resumed run. An older
-/// proxy takes it for an attempt that it does not know, and so refuses the program's writes.
+/// Begins what follows that separator if the program only shares a start of a resumed run.
 pub(crate) const SHARED_START: &str = "start-";
 /// The start of a run that was never superseded.
 pub(crate) const FIRST_START: &str = "0000000000000000";

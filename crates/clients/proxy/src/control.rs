@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::answer::{Refusal, Response, whole};
 use crate::clients::Caller;
 use crate::limits::RUN_INTENTS_MAX;
-use crate::resume::{Asker, Begun, Ending, advise, cannot_resume, end, join, resume};
+use crate::resume::{Asker, Ending, advise, end, join, resume};
 
 /// The first segment of their paths.
 pub(crate) const PREFIX: &str = "qgate";
@@ -66,21 +66,6 @@ pub(crate) async fn answer(
             let (recorded, is_job) = (value("start"), flag("job"));
             let asker = Asker { recorded, is_job, has_work_left: flag("work_left") };
             json!(advise(gate, run, asker).await.map_err(without_a_write)?)
-        }
-        // The `qgate proxy run` of older releases calls these two.
-        ("POST", ["runs", run, "attempts"]) => {
-            match resume(agent, run, Beginning::default()).await? {
-                Begun::Started { attempt, .. } => json!(attempt),
-                Begun::Finished(_) | Begun::Unaccepted(_) => {
-                    return Err(cannot_resume(
-                        "its previous start wrote after an error; upgrade `qgate` to list that",
-                    ));
-                }
-            }
-        }
-        ("DELETE", ["runs", run, "attempts"]) => {
-            agent.attempts.end(run);
-            Value::Null
         }
         _ => return Err(Refusal::bad_request("the proxy has no such route")),
     };

@@ -98,22 +98,9 @@ impl Run {
         let request = self.post("resume").query("job", how.is_job.to_string());
         let request = request.query("reports_exit", how.reports_exit.to_string());
         let request = request.query("accepts_writes", how.accepts_writes.to_string());
-        let begun = match self.ask_if_known(request.patience(JOURNAL_WAIT)).await? {
-            Some(begun) => begun,
-            None if how.is_job => {
-                let address = &self.address;
-                return Err(format!(
-                    "the proxy at {address} is too old for `--job`; upgrade it, or use `--run` \
-                     and `--resume`"
-                ));
-            }
-            None => {
-                let attempt = self.ask(self.post("attempts").patience(JOURNAL_WAIT)).await?;
-                Begun::Started { attempt, recorded: None, after_errors: Vec::new() }
-            }
-        };
+        let begun = self.ask(request.patience(JOURNAL_WAIT)).await?;
         if let Begun::Started { attempt, recorded, .. } = &begun {
-            (self.attempt, self.recorded) = (Some(attempt.clone()), recorded.clone());
+            (self.attempt, self.recorded) = (Some(attempt.clone()), Some(recorded.clone()));
             self.is_job = how.is_job;
             self.proxy = self.proxy.with_key(&self.token()).map_err(|error| error.to_string())?;
         }
@@ -128,13 +115,7 @@ impl Run {
     pub async fn join(&mut self, reports_exit: bool) -> Result<(), String> {
         self.notices().await?;
         let request = self.post("join").query("reports_exit", reports_exit.to_string());
-        match self.ask_if_known(request.patience(JOIN_WAIT)).await? {
-            Some(recorded) => self.recorded = recorded,
-            None if reports_exit => {
-                self.ask::<()>(Request::delete(&[PREFIX, "runs", &self.name, "attempts"])).await?;
-            }
-            None => {}
-        }
+        self.recorded = self.ask(request.patience(JOIN_WAIT)).await?;
         Ok(())
     }
 
@@ -163,7 +144,7 @@ impl Run {
     pub async fn end(&self, has_succeeded: bool) -> Result<Ending, String> {
         let success = self.recorded.as_deref().filter(|_| has_succeeded);
         let request = self.post("end").query_if("success", success).patience(JOURNAL_WAIT);
-        Ok(self.ask_if_known(request).await?.unwrap_or_default())
+        self.ask(request).await
     }
 
     /// What can be done with the run. Without work that is left, this says only if it can be
@@ -176,7 +157,7 @@ impl Run {
             .query_if("start", self.recorded.as_deref())
             .query("job", self.is_job.to_string())
             .query("work_left", has_work_left.to_string());
-        Ok(self.ask_if_known(request.patience(JOURNAL_WAIT)).await?.unwrap_or_default())
+        self.ask(request.patience(JOURNAL_WAIT)).await
     }
 
     /// The holds and refusals since the previous call. The first call returns none.
@@ -247,29 +228,16 @@ impl Run {
     }
 
     async fn ask<T: DeserializeOwned>(&self, request: Request) -> Result<T, String> {
-        let unknown = || format!("{} does not answer like the proxy", self.address);
-        self.ask_if_known(request).await?.ok_or_else(unknown)
-    }
-
-    /// Returns `None` if the proxy is of a release without this route.
-    async fn ask_if_known<T: DeserializeOwned>(
-        &self,
-        request: Request,
-    ) -> Result<Option<T>, String> {
         let address = &self.address;
         let mut answer = self.proxy.send_raw(request).await.map_err(|error| {
             format!("the proxy at {address} does not answer ({error}); start it with `qgate proxy`")
         })?;
-        if answer.body["error"]["code"] == "bad_request" {
-            return Ok(None);
-        }
         if !answer.is_success() {
             let message = answer.text("message").unwrap_or("it gave no reason");
             return Err(message.trim_start_matches("Quorum Gate: ").to_owned());
         }
         let result = answer.body.get_mut("result").map(serde_json::Value::take);
         serde_json::from_value(result.unwrap_or_default())
-            .map(Some)
             .map_err(|error| format!("{address} does not answer like the proxy: {error}"))
     }
 }

@@ -242,11 +242,7 @@ impl Planner<'_> {
     }
 
     async fn check(&mut self, request: &api::ConfigurationCheckRequest) -> Result<(), Failure> {
-        let answer = self.client.post(&["v1", "configuration", "check"], request).await;
-        let answer = answer.map_err(|error| {
-            Failure::from(error)
-                .next_if_unknown("upgrade the gate: it is too old to check a folder")
-        })?;
+        let answer = self.client.post(&["v1", "configuration", "check"], request).await?;
         let api::ConfigurationCheck { problems, warnings } = answer.read()?;
         let folder = self.folder;
         self.report.problems.extend(problems.into_iter().map(|found| folder.placed(found)));

@@ -48,7 +48,6 @@ pub(crate) enum AuditCommand {
     /// Show every audit log entry about one intent.
     #[command(after_help = "Example: qgate audit show int_2c2846cac3071a90")]
     Show(IntentRef),
-    #[command(alias = "entries")]
     Query(Box<query::QueryArgs>),
     Report(Box<reports::ReportArgs>),
     Tail(Box<query::TailArgs>),

@@ -7,7 +7,7 @@ use api::field;
 use clap::Args;
 use client::{Client, Request, TypedBody};
 use qgate_terminal::failure::Failure;
-use qgate_terminal::names::{self, Names};
+use qgate_terminal::names;
 use qgate_terminal::output::{Output, harmless, json, json_line, line, note};
 use serde_json::Value;
 use types::KeyId;
@@ -170,8 +170,7 @@ pub(crate) async fn query(client: &Client, output: Output, args: QueryArgs) -> R
         entries::search(&args.period.resolve()?).query_if("order", args.newest.then_some("newest"));
     let search = args.filters.add(client, search).await?;
     let mut pages = Pages::new(client, search).starting_at(args.cursor, args.after);
-    let (mut sheet, mut names) =
-        (entries::sheet(output, &args.period.zone()), Names::new(client, output));
+    let mut sheet = entries::sheet(output, &args.period.zone());
     let (mut left, mut all, mut last) = (args.limit.unwrap_or(PAGE_ROWS_DEFAULT), Vec::new(), None);
     while let Some(mut page) = pages.next(if args.all { PAGE_ROWS_MAX } else { left }).await? {
         left = left.saturating_sub(page.data.entries.len() as u64);
@@ -180,8 +179,7 @@ pub(crate) async fn query(client: &Client, output: Output, args: QueryArgs) -> R
                 all.extend(entries);
             }
         } else {
-            for mut entry in std::mem::take(&mut page.data.entries) {
-                name_actor(&mut names, &mut entry).await;
+            for entry in std::mem::take(&mut page.data.entries) {
                 sheet.push(entries::row(entry, output)?)?;
             }
         }
@@ -217,30 +215,21 @@ pub(crate) async fn tail(client: &Client, output: Output, args: TailArgs) -> Res
         .query_if("after", args.after.map(|after| after.to_string()))
         .seen_index(args.seen_index);
     let mut events = client.events(args.filters.add(client, request).await?);
-    let (mut names, zone) = (Names::new(client, output), args.zone.get());
+    let zone = args.zone.get();
     loop {
         let event = events.next().await?;
         // Other events only say that nothing is missing up to now.
         if event.name != "message" {
             continue;
         }
-        let mut entry: api::AuditEntry = client::decode(&event.data)?;
+        let entry: api::AuditEntry = client::decode(&event.data)?;
         if output.is_json() {
             json_line(&event.data);
             continue;
         }
-        name_actor(&mut names, &mut entry).await;
         let mut sheet = entries::sheet(output, &zone);
         sheet.push(entries::row(entry, output)?)?;
         // The first line of the table names the columns. As in any log, an entry is one line.
         sheet.table(None).lines().skip(1).for_each(line);
-    }
-}
-
-/// Older gates send only the id of some actors.
-async fn name_actor(names: &mut Names<'_>, entry: &mut api::AuditEntry) {
-    if entry.actor.is_none() && entry.redacted.is_none() {
-        entry.actor.clone_from(&entry.actor_id);
-        names.replace(&mut entry.actor).await;
     }
 }

@@ -3,7 +3,7 @@
 //! A bench writes real intents into a real log. Promise: what else the gate would do with them is
 //! asked first, before anything is stored.
 
-use client::{Client, Endpoint, Error, NewerMember, Request, Verdict};
+use client::{Client, Endpoint, Error, Request, Verdict};
 use qgate_terminal::failure::Failure;
 use qgate_terminal::global::Global;
 use serde_json::{Value, json};
@@ -104,11 +104,6 @@ impl Cluster {
 pub(crate) async fn concerns(client: &Client, intent: &str) -> Result<Vec<String>, Failure> {
     let request = Request::new(client::Method::Post, &["v1", "policies", "simulate"]);
     let answer = client.send(request.json_text(intent.to_owned())).await?;
-    // A missing `carried_out` must not pass as "nothing is carried out".
-    if !NewerMember::CarriedOut.is_in(&answer.body) {
-        let what = "a simulation without `carried_out`".to_owned();
-        return Err(Error::NotAGate { endpoint: answer.endpoint, what }.into());
-    }
     let simulation: api::Simulation = answer.read()?;
     let verdict = Verdict::of_status(&simulation.status);
     let mut found: Vec<String> = objection(verdict).map(str::to_owned).into_iter().collect();

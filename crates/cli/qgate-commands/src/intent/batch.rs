@@ -9,7 +9,7 @@ use qgate_terminal::output::{Column, cell, json_line, line, note, table_of};
 use types::limits::INTENT_BATCH_BYTES_MAX;
 
 use crate::common::read_bytes;
-use crate::intent::held_back::{exit_of_allowed, unless_undone};
+use crate::intent::held_back::unless_undone;
 use crate::intent::line_keys::line_keys;
 use crate::intent::previewed::{self, Undecided};
 
@@ -70,10 +70,7 @@ pub(crate) async fn run(
     }
     if exit_decision && matches!(exit, Exit::Done | Exit::Duplicate) {
         for found in answers.iter().filter(|found| found.verdict == Some(Verdict::Allowed)) {
-            let api::Submitted { intent_id, held_back, .. } = client::decode(&found.answer)?;
-            if exit_of_allowed(&client, &intent_id, held_back.as_deref(), &found.answer).await?
-                == Exit::HeldBack
-            {
+            if client::decode::<api::Submitted>(&found.answer)?.held_back.is_some() {
                 return Ok(Exit::HeldBack);
             }
         }

@@ -15,7 +15,7 @@ const VALUES: &[Column<api::ValueChange>] = &[
     ("", |row| cell(&note(row))),
 ];
 
-/// The changes of an intent that has a preview. An older gate has none to show.
+/// The changes of an intent that has a preview.
 pub(super) async fn fetch(
     client: &Client,
     id: &str,

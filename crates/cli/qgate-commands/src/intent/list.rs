@@ -6,7 +6,7 @@ use client::{Request, TypedBody};
 use jiff::Timestamp;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
-use qgate_terminal::output::{Column, cell, filled, harmless};
+use qgate_terminal::output::{Column, cell, filled};
 use qgate_terminal::sheet::{Cell, Sheet};
 use serde_json::json;
 use types::Phase;
@@ -167,9 +167,6 @@ fn read_status_as_phase(args: &mut ListArgs) -> Result<(), Failure> {
 pub(super) fn explain_filter(error: client::Error) -> Failure {
     let failure = Failure::from(error);
     match failure.refusal.as_ref().and_then(|refusal| refusal.details().field).as_deref() {
-        Some(name) if failure.what.contains("no such query parameter") => {
-            failure.next(format!("this gate is too old for --{}: upgrade it", harmless(name)))
-        }
         Some("status" | "phase") => {
             failure.next(format!("name a phase: {}", Phase::ALL.map(Phase::name).join(", ")))
         }

@@ -38,7 +38,7 @@ pub(super) async fn collect<T>(
         let request =
             list.clone().query_if("archived", archived).query_if("before", before.as_deref());
         let page: api::IntentList = client.fetch(request).await.map_err(explain_filter)?.data;
-        // Older gates refuse the parameter, so it is sent only once a page says that it is needed.
+        // Not every key may search the archive, so it is asked only once a page needs that.
         if page.live_since.is_some() && archived.is_none() {
             (kept, before, archived) = (Vec::new(), None, Some("true"));
             continue;

@@ -270,8 +270,7 @@ async fn show(global: &Global, args: ShowArgs) -> Outcome {
     // The client passes known ones on and no others.
     let verdict = Verdict::of_intent(&answer.data.summary.status).unwrap_or(Verdict::Blocked);
     if args.exit_decision && verdict == Verdict::Allowed {
-        let (id, reason) = (&args.intent.id, answer.data.held_back.as_deref());
-        return held_back::exit_of_allowed(&client, id, reason, &answer.body).await;
+        return Ok(held_back::exit_of_allowed(answer.data.held_back.as_deref()));
     }
     Ok(Exit::of_verdict(verdict, args.exit_decision))
 }

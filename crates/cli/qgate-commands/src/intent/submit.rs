@@ -181,7 +181,7 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
     }
     let verdict = unless_undone(submitted.verdict, body);
     if exit_decision && verdict == Verdict::Allowed {
-        return exit_of_allowed(&client, &submitted.id, held_back.as_deref(), body).await;
+        return Ok(exit_of_allowed(held_back.as_deref()));
     }
     Ok(Exit::of_verdict(verdict, exit_decision))
 }

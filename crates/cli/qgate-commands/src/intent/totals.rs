@@ -28,7 +28,7 @@ const COLUMNS: [&str; 6] = ["intents", "sum", "currency", "unknown_amounts", "fi
 pub(crate) struct TotalsArgs {
     /// Group by up to three of `agent`, `resource`, `run`, `outcome`, `day`, `month` and
     /// `subject:NAME`, e.g. month,agent
-    #[arg(long, value_name = "KEYS", alias = "group-by")]
+    #[arg(long, value_name = "KEYS")]
     by: Vec<String>,
     #[command(flatten)]
     selection: SelectionArgs,

@@ -1,11 +1,11 @@
 //! `qgate group`: the groups of people that approval rules name.
 
 use clap::Subcommand;
-use client::{NewerMember, Request};
+use client::Request;
 use qgate_terminal::failure::{Exit, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::names::{self, Names, label};
-use qgate_terminal::output::{Column, cell, without_values};
+use qgate_terminal::output::{Column, cell};
 
 use crate::duration::seconds;
 use crate::policy::warn;
@@ -92,11 +92,7 @@ pub(crate) async fn run(global: &Global, command: GroupCommand) -> Outcome {
                     member.name = Some(label(output, name, &member.agent_id));
                 }
             }
-            let mut columns = LIST.to_vec();
-            if !answer.rows_have(NewerMember::MembersByClaim) {
-                without_values(&mut columns, "members by claim");
-            }
-            output.rows(&answer.body, &answer.data.groups, &columns);
+            output.rows(&answer.body, &answer.data.groups, LIST);
         }
     }
     Ok(Exit::Done)

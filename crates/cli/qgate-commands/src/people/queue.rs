@@ -4,13 +4,11 @@
 //! from one command to the next.
 
 use clap::{Args, Subcommand};
-use client::{Client, Error, NewerMember, Page, ReleasedForm, Request, TypedBody};
+use client::{Client, Error, Page, ReleasedForm, Request, TypedBody};
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::names;
-use qgate_terminal::output::{
-    Column, Output, cell, filled, harmless, json as print_json, note, without_values,
-};
+use qgate_terminal::output::{Column, Output, cell, filled, harmless, json as print_json, note};
 use serde_json::{Value, json};
 use types::limits::{PAGE_ROWS_MAX, SELECTION_MAX};
 use types::words::shortened;
@@ -180,15 +178,7 @@ pub(crate) async fn run(global: &Global, command: QueueCommand) -> Outcome {
                     .query("mine", filter.mine.to_string())
             };
             let queue = groups(&client, request).await?;
-            let mut columns = KINDS.to_vec();
-            for (member, title) in
-                [(NewerMember::Operations, "operations"), (NewerMember::Outliers, "outliers")]
-            {
-                if !queue.rows_have(member) {
-                    without_values(&mut columns, title);
-                }
-            }
-            output.rows(&queue.body, &queue.data.groups, &columns);
+            output.rows(&queue.body, &queue.data.groups, KINDS);
             if let Some(count) = queue.data.restricted {
                 note(&format!("held intents that are restricted to other reviewers: {count}"));
             }
@@ -389,13 +379,11 @@ async fn decide(
     }
     let listed = &selection.page.data.intents;
     let decided = listed.iter().filter(|one| verb == "reject" || left_out(one, flags).is_none());
-    // An older gate knows neither member, and would refuse the second.
-    let despite_rejection = selection.page.rows_have(NewerMember::RejectedBefore).then_some(false);
     let named = |one: &api::QueueIntent| api::SelectedIntent {
         id: one.id.clone(),
         digest: one.approval_digest.clone(),
         repeat: Some(args.repeat),
-        despite_rejection,
+        despite_rejection: Some(false),
     };
     let intents: Vec<_> = decided.map(named).collect();
     let (count, left) = (intents.len(), listed.len() - intents.len());

@@ -51,7 +51,6 @@ pub(super) async fn keys(trial: &Trial) -> Finding {
 
     let windowed = intent(ONCE, None);
     let first = race(trial, &windowed, "dedup window").await?;
-    release_if_restored(trial, &first).await?;
     trial.via(1).complete(&trial.via(0).agent.execute(&first, None).await?).await?;
     for via in &trial.nodes {
         let again = via.agent.submit(&windowed, None).await?;
@@ -60,24 +59,6 @@ pub(super) async fn keys(trial: &Trial) -> Finding {
     }
     let count = trial.twice().count();
     Ok(format!("{count} submits at once made one intent, for each of three kinds of key"))
-}
-
-/// Below feature level 16, a restored cluster holds intents with a dedup window even in a temporary
-/// namespace, because they may repeat lost ones. This one is new, so a reviewer approves it.
-async fn release_if_restored(trial: &Trial, id: &str) -> Result<(), NotPassed> {
-    let reviewer = &trial.via(0).reviewers[0];
-    let shown = reviewer.intent(id).await?;
-    let decision = reviewer.get(&["v1", "intents", id, "decision"]).await?;
-    if decision
-        .read::<api::Decision>()?
-        .reasons
-        .iter()
-        .any(|reason| reason.rule == "unknown_windows")
-    {
-        let digest = Some(shown.read::<api::IntentSummary>()?.approval_digest);
-        reviewer.approve(id, &Decision { digest, ..Decision::default() }).await?;
-    }
-    Ok(())
 }
 
 /// Submits the same through all nodes; returns the one intent that all answers must name.

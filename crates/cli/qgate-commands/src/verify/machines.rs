@@ -91,11 +91,8 @@ pub(super) fn disks(survey: &Survey) -> Finding {
 
 /// No certificate ends soon: of the nodes, of their authority, and those that endpoints show.
 pub(super) async fn certificates(survey: &Survey) -> Finding {
-    let (mut ends, mut silent) = (Vec::new(), None);
+    let mut ends = Vec::new();
     for node in &survey.nodes {
-        if !node.shows_certificates {
-            silent = Some(format!("the build of node {} does not show its certificates", node.id));
-        }
         for certificate in &node.status.certificates {
             let name = &certificate.name;
             let at = certificate.expires_at.parse::<Timestamp>().ok();
@@ -107,9 +104,8 @@ pub(super) async fn certificates(survey: &Survey) -> Finding {
             ends.push((at_s, format!("the certificate of {}", node.endpoint)));
         }
     }
-    if let Some(member) = survey.members().iter().find(|member| !survey.reaches(member)) {
-        silent = Some(format!("node {} was not asked", member.id));
-    }
+    let unreached = survey.members().iter().find(|member| !survey.reaches(member));
+    let silent = unreached.map(|member| format!("node {} was not asked", member.id));
     let count = ends.len();
     let Some((at_s, whose)) = ends.into_iter().min() else {
         return Err(NotPassed::NotTestable(silent.unwrap_or_else(|| "none is in use".into())));

@@ -3,7 +3,7 @@
 //! Invariant: only the endpoints that the caller named are asked, never those that nodes advertise:
 //! they get an admin's key.
 
-use client::{Client, Endpoint, Error, NewerMember, Request};
+use client::{Client, Endpoint, Error, Request};
 use futures::future::join_all;
 use qgate_terminal::failure::Failure;
 use qgate_terminal::global::Global;
@@ -16,8 +16,6 @@ pub(super) struct Node {
     pub(super) client: Client,
     /// Its answer to `GET /v1/cluster`.
     pub(super) status: api::Cluster,
-    /// Whether its build reports its certificates.
-    pub(super) shows_certificates: bool,
 }
 
 /// The named endpoints.
@@ -70,16 +68,7 @@ impl Survey {
 async fn ask(global: &Global, endpoint: Endpoint) -> Result<Node, Failure> {
     let client = global.client_of(vec![endpoint.clone()])?;
     match client.fetch::<api::Cluster>(Request::get(&["v1", "cluster"])).await {
-        Ok(answer) => {
-            let shows_certificates = NewerMember::Certificates.is_in(&answer.body);
-            Ok(Node {
-                id: answer.data.node_id,
-                endpoint,
-                client,
-                status: answer.data,
-                shows_certificates,
-            })
-        }
+        Ok(answer) => Ok(Node { id: answer.data.node_id, endpoint, client, status: answer.data }),
         Err(error @ Error::Refused(_)) => {
             let failure = Failure::from(error);
             Err(Failure { what: format!("{endpoint}: {}", failure.what), ..failure })

@@ -59,7 +59,7 @@ pub(super) struct Trial {
 
 impl Namespace {
     /// # Errors
-    /// If the key is no admin's of `default`, below feature level 6, and without a quorum.
+    /// If the key is no admin's of `default`, and without a quorum.
     pub(super) async fn create(survey: &Survey) -> Result<Self, Failure> {
         for _ in 0..TRIES_MAX {
             let name = format!("verify-{:.NAME_DIGITS$}", fresh_key());
@@ -99,13 +99,9 @@ impl Namespace {
 }
 
 fn not_created(error: Error) -> Failure {
-    // Older builds do not know the field.
-    let is_old = matches!(&error, Error::Refused(refusal)
-        if refusal.status == 400 || refusal.is("feature_level_too_low"));
     let failure = Failure::from(error);
     let failure = Failure { what: format!("no temporary namespace: {}", failure.what), ..failure };
     match failure.next {
-        _ if is_old => failure.next("upgrade all nodes, then run `qgate cluster raise-level`"),
         Some(ref next) if next.contains("--idempotency-key") => failure.next("run it again"),
         _ => failure,
     }

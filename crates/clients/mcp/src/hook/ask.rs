@@ -76,7 +76,6 @@ pub fn ask_hook(access: HookAccess, timeout: Duration) -> Printed {
     let Some(name) = agent.event_name(&event) else {
         return denied(unusable(&format!("it expects no such event from {}", agent.title())));
     };
-    // An earlier release of the hook finds no event in this body, and so submits nothing.
     let wait_seconds = timeout.saturating_sub(ANSWER_WAIT).as_secs();
     let body = Object::default().with("event", &event).with("wait_seconds", &wait_seconds);
     let url = access.url.url.clone();
@@ -143,7 +142,7 @@ async fn post(access: &HookAccess, body: &Object) -> Result<Answer, String> {
     let is_ok = response.status() == StatusCode::OK;
     let body = Limited::new(response.into_body(), SERVER_MESSAGE_BYTES_MAX).collect().await;
     let body = body.map_err(|error| error.to_string())?.to_bytes();
-    let other = "the answer is that of an earlier release, or of another program";
+    let other = "the answer is not that of `qgate hook`";
     serde_json::from_slice(&body).ok().filter(|_| is_ok).ok_or_else(|| other.into())
 }
 

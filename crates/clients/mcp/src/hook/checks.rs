@@ -22,7 +22,6 @@ use tokio::time::{Instant, timeout};
 
 use super::agent::Agent;
 use super::answer::{Answer, unusable};
-use super::earlier::Earlier;
 use super::uses::Uses;
 use super::{BEFORE, GATE_WAIT, HookSettings, OUTCOME_WAIT, PREVIEW_WAIT, call_key, input};
 use crate::limits::CALLS_MAX;
@@ -40,7 +39,6 @@ pub(super) struct Checks {
     reading: Patterns,
     wait: Duration,
     uses: Uses,
-    earlier: Earlier,
     /// The newest uses that were denied because they are held, each with its intent.
     held: Mutex<VecDeque<(String, String)>>,
     tasks: Tasks,
@@ -69,8 +67,8 @@ impl Checks {
             nonces: Nonces::default(),
         };
         let (reading, wait, uses) = (settings.reading.clone(), settings.wait, Uses::new(agent));
-        let (is_stopping, earlier, held, tasks) = Default::default();
-        Self { agent, is_stopping, gate, reading, wait, uses, earlier, held, tasks }
+        let (is_stopping, held, tasks) = Default::default();
+        Self { agent, is_stopping, gate, reading, wait, uses, held, tasks }
     }
 
     /// Handles an event with the meaning of Claude Code's `name`. An error denies the call.
@@ -187,10 +185,7 @@ impl Checks {
             repeats: None,
         };
         let (intent, order) = if self.agent == Agent::Claude {
-            match self.earlier.repeated(&self.gate, tool, (&payload, &origin)).await? {
-                Some(intent) => (intent, None),
-                None => self.gate.submit(call(key.to_owned())).await?,
-            }
+            self.gate.submit(call(key.to_owned())).await?
         } else {
             let key = format!("{}:{key}", self.agent.name());
             let (joining, separate) = (call(key.clone()), call(format!("separate:{key}")));

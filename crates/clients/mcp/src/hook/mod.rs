@@ -8,7 +8,6 @@ mod agent;
 mod answer;
 mod ask;
 mod checks;
-mod earlier;
 mod foreign;
 mod input;
 mod outcome;

@@ -80,7 +80,7 @@ async fn follow(state: &State) {
 
 async fn load(state: &State) -> Result<Cursor, Error> {
     let (_, cursor) = state.gate.changes(None).await?;
-    let open = state.gate.open(|_| true).await?;
+    let open = state.gate.open().await?;
     let read = |id: String| async move {
         withdraw::finish(state, &id).await;
         state.refreshed(&id).await.map(drop)

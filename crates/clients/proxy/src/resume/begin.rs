@@ -12,7 +12,7 @@ use super::journal;
 use super::starts::{Start, cannot_resume};
 use crate::agent::Agent;
 use crate::answer::Refusal;
-use crate::limits::{GATE_REQUESTS_MAX, JOIN_WAIT};
+use crate::limits::JOIN_WAIT;
 
 /// Whether a resumed run may run its program.
 #[derive(Debug, Serialize, Deserialize)]
@@ -22,8 +22,8 @@ pub enum Begun {
     Started {
         /// Names the start in the program's token.
         attempt: String,
-        /// Names it in the ledger, unless the gate is too old.
-        recorded: Option<String>,
+        /// Names it in the ledger.
+        recorded: String,
         /// The writes that the previous start has made after an error.
         after_errors: Vec<Listed>,
     },
@@ -37,11 +37,11 @@ pub enum Begun {
 pub(crate) async fn join(agent: &Agent, run: &str, reports_exit: bool) -> Option<String> {
     let starts = if reports_exit {
         agent.attempts.end(run);
-        timeout(JOIN_WAIT, agent.gate.join_start(run)).await
+        timeout(JOIN_WAIT, agent.gate.join_start(run)).await.ok()?.ok()
     } else {
-        timeout(JOIN_WAIT, agent.gate.starts(run)).await
+        timeout(JOIN_WAIT, agent.gate.starts(run)).await.ok()?.ok()?
     };
-    starts.ok()?.ok()?.map(|starts| starts.present)
+    starts.map(|starts| starts.present)
 }
 
 /// Begins a start in place of all earlier ones.
@@ -53,15 +53,8 @@ pub(crate) async fn resume(agent: &Agent, run: &str, how: Beginning) -> Result<B
     // A start that cannot resume the run should not stop the programs that work in it.
     list(agent, run, earlier.as_ref(), how).await?;
     let starts = agent.gate.supersede(run).await?;
-    if how.is_job && starts.is_none() {
-        return Err(cannot_resume(
-            "`--job` needs a gate with feature level 18. Upgrade its nodes, and then run `qgate \
-             cluster raise-level`. Until then, use `--run` and `--resume`",
-        ));
-    }
-    let recorded = starts.as_ref().map(|starts| starts.present.clone());
-    let start = agent.attempts.replace(run, recorded, how.is_job);
-    let begun = prepare(agent, run, &start, starts.as_ref(), how).await;
+    let start = agent.attempts.replace(run, starts.present.clone(), how.is_job);
+    let begun = prepare(agent, run, &start, &starts, how).await;
     if !matches!(begun, Ok(Begun::Started { .. })) {
         agent.attempts.discard(&start);
     }
@@ -72,15 +65,12 @@ async fn prepare(
     agent: &Agent,
     run: &str,
     start: &Start,
-    starts: Option<&Starts>,
+    starts: &Starts,
     how: Beginning,
 ) -> Result<Begun, Refusal> {
+    let starts = Some(starts);
     if let Some(finished) = finished(starts, how) {
         return Ok(finished);
-    }
-    if starts.is_none() {
-        // An earlier start may still be running. Its last submits must be in the journal.
-        drop(agent.turns.acquire_many(u32::try_from(GATE_REQUESTS_MAX).unwrap_or(1)).await);
     }
     let listed = list(agent, run, starts, how).await?;
     let mut journal = journal::read(&agent.gate, listed, starts, how.is_job).await?;
@@ -91,9 +81,7 @@ async fn prepare(
     } else if has_any && journal::needs_acceptance(starts, how.is_job) {
         return Ok(Begun::Unaccepted(journal.after_errors));
     }
-    if let Some(recorded) = &start.recorded {
-        agent.gate.begin_start(run, recorded, Beginning { accepts_writes, ..how }).await?;
-    }
+    agent.gate.begin_start(run, &start.recorded, Beginning { accepts_writes, ..how }).await?;
     *start.attempt.lock() = Attempt::new(journal.entries);
     let (attempt, recorded) = (start.id.clone(), start.recorded.clone());
     Ok(Begun::Started { attempt, recorded, after_errors: journal.after_errors })

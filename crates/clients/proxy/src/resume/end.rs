@@ -67,14 +67,14 @@ pub(crate) async fn end(
     let (closed, is_stuck) = (start.job.as_ref().and_then(|job| job.end()), stopped.is_some());
     let mut ending =
         Ending { is_finished: false, why_not: stopped.or(closed), is_stuck, not_repeated };
-    if let (Some(_), Some(recorded)) = (&start.job, &start.recorded) {
+    if start.job.is_some() {
         let is_open = ending.why_not.is_none();
         let left_out = start.attempt.lock().left_out_from_ms(is_open && success.is_some());
         if left_out.is_some() {
             ending.why_not = Some(LEFT_OUT.into());
         }
         if (left_out.is_some() || (is_open && success.is_none()))
-            && let Err(error) = gate.record_failure(run, recorded, left_out).await
+            && let Err(error) = gate.record_failure(run, &start.recorded, left_out).await
         {
             tracing::warn!(run, %error, "cannot record how a start has failed");
         }

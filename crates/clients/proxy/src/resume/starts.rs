@@ -22,8 +22,8 @@ pub(crate) struct Attempts(Mutex<HashMap<String, (Arc<Start>, Instant)>>);
 pub(crate) struct Start {
     /// Names it in its program's token.
     pub(crate) id: String,
-    /// Names it in the ledger, unless the gate is too old.
-    pub(crate) recorded: Option<String>,
+    /// Names it in the ledger.
+    pub(crate) recorded: String,
     pub(crate) attempt: Mutex<Attempt>,
     pub(crate) job: Option<Job>,
 }
@@ -48,8 +48,7 @@ impl Attempts {
         Ok(start.clone())
     }
 
-    /// Two starts of a script would both make its remaining writes, so only the newest may. Below
-    /// feature level 18, the ledger does not check that.
+    /// Two starts of a script would both make its remaining writes, so only the newest may.
     pub(crate) fn check_is_newest(&self, run: &str, id: Option<&str>) -> Result<(), Refusal> {
         match id {
             Some(id) => self.find(run, id).map(drop),
@@ -62,7 +61,7 @@ impl Attempts {
     }
 
     /// Adds a start without a journal, in place of any earlier one.
-    pub(super) fn replace(&self, run: &str, recorded: Option<String>, is_job: bool) -> Arc<Start> {
+    pub(super) fn replace(&self, run: &str, recorded: String, is_job: bool) -> Arc<Start> {
         let (id, attempt) = (client::fresh_key(), Mutex::new(Attempt::new(Vec::new())));
         let start = Arc::new(Start { id, recorded, attempt, job: is_job.then(Job::default) });
         let mut all = self.0.lock();

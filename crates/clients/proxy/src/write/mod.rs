@@ -58,7 +58,7 @@ impl Call {
     pub(crate) async fn run(mut self) {
         // If the start is unknown, `resume` refuses the write.
         if let Ok(Some(start)) = self.caller.resumed() {
-            self.caller.start.clone_from(&start.recorded);
+            self.caller.start = Some(start.recorded.clone());
             if let Some(job) = &start.job {
                 return Box::pin(self.run_in_job(&start, job)).await;
             }

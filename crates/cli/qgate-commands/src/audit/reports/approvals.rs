@@ -1,14 +1,13 @@
 //! The reports `approvals` and `standing`, which list who approved what.
 
-use client::{Client, Error};
+use client::Client;
 use qgate_terminal::failure::Failure;
 use qgate_terminal::output::Output;
 use qgate_terminal::sheet::{Cell, Sheet};
 use serde::Deserialize;
 
-use crate::audit::entries::{members, name, search, time};
-use crate::audit::period::Period;
-use crate::audit::reports::{Scope, require_joined};
+use crate::audit::entries::{members, name, time};
+use crate::audit::reports::Scope;
 
 pub(super) const VOTE: &str = "approval_vote_recorded";
 pub(super) const CONFIRMATION: &str = "confirmation_recorded";
@@ -33,7 +32,7 @@ pub(super) async fn approvals(
     output: Output,
     scope: &Scope,
 ) -> Result<(), Failure> {
-    let kinds = with_confirmations(client, &[VOTE, STANDING_APPLIED, DELEGATION_USED]).await?;
+    let kinds = [VOTE, STANDING_APPLIED, DELEGATION_USED, CONFIRMATION];
     list(client, output, scope, &kinds).await?;
     output.remark("to see an approved payload: qgate intent show INTENT --revision REVISION");
     output.remark("to see the values that it replaced: qgate intent diff INTENT --preview PREVIEW");
@@ -46,19 +45,6 @@ pub(super) async fn standing(
     scope: &Scope,
 ) -> Result<(), Failure> {
     list(client, output, scope, &[STANDING_APPLIED]).await
-}
-
-/// Adds the kind of confirmations, unless the gate is too old to have any and would refuse it.
-pub(super) async fn with_confirmations(
-    client: &Client,
-    kinds: &[&'static str],
-) -> Result<Vec<&'static str>, Failure> {
-    let probe = search(&Period::default()).query("kind", CONFIRMATION).query("limit", "1");
-    match client.send(probe).await {
-        Ok(_) => Ok([kinds, &[CONFIRMATION]].concat()),
-        Err(Error::Refused(refusal)) if refusal.status == 400 => Ok(kinds.to_vec()),
-        Err(error) => Err(error.into()),
-    }
 }
 
 async fn list(
@@ -97,7 +83,6 @@ pub(super) fn row(
     delegator: Option<String>,
     last: Cell,
 ) -> Result<[Cell; 13], Failure> {
-    require_joined(&entry)?;
     let ApprovalDetails { channel, standing_approval_id } = members(&entry.metadata)?;
     let ids: Vec<&str> =
         entry.actor_id.iter().chain(&entry.approver_ids).map(String::as_str).collect();

@@ -16,7 +16,7 @@ use qgate_terminal::sheet::Sheet;
 use crate::audit::entries::{self, Pages, time};
 use crate::audit::period::{Period, start_of_day};
 use crate::audit::reports::Scope;
-use crate::audit::reports::approvals::{VOTE, columns, row, with_confirmations};
+use crate::audit::reports::approvals::{CONFIRMATION, VOTE, columns, row};
 
 const STANDING_VOTE: &str = "standing_approval_approved";
 /// With more searches than this, one search for all votes is faster.
@@ -33,7 +33,7 @@ struct Changes {
 
 pub(super) async fn run(client: &Client, output: Output, scope: &Scope) -> Result<(), Failure> {
     let (period, zone) = (scope.period.resolve()?, scope.period.zone());
-    let kinds = with_confirmations(client, &[VOTE, STANDING_VOTE]).await?;
+    let kinds = [VOTE, STANDING_VOTE, CONFIRMATION];
     let votes = entries::search(&Period::default()).query("kind", kinds.join(","));
     let votes = scope.intents.add(client, votes).await?;
     let changes = &Changes::read(client, zone.clone()).await?;

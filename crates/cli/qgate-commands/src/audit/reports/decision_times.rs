@@ -8,7 +8,7 @@ use qgate_terminal::output::Output;
 use qgate_terminal::sheet::Sheet;
 
 use crate::audit::entries::time;
-use crate::audit::reports::{Scope, require_joined};
+use crate::audit::reports::Scope;
 
 const REJECTED: &str = "rejected";
 
@@ -27,7 +27,6 @@ pub(super) async fn run(client: &Client, output: Output, scope: &Scope) -> Resul
     let mut groups: BTreeMap<(String, Option<String>), Decisions> = BTreeMap::new();
     let pages = scope.pages(client, &scope.period.resolve()?, &["approved", REJECTED]).await?;
     let counted = pages.for_each(|entry| {
-        require_joined(&entry)?;
         // Without an actor, policy has allowed the intent after its preview.
         let (Some(_), Some(submitted_at)) = (&entry.actor_id, &entry.submitted_at) else {
             return Ok(());

@@ -83,14 +83,3 @@ pub(crate) async fn run(client: &Client, output: Output, args: ReportArgs) -> Re
         Report::DecisionTimes(scope) => decision_times::run(client, output, &scope).await,
     }
 }
-
-/// Refuses an entry from a node that is too old to join an intent's fields to it.
-fn require_joined(entry: &api::AuditEntry) -> Result<(), Failure> {
-    if entry.intent_id.is_some() && entry.resource.is_none() {
-        return Err(Failure::refused(
-            "this gate's audit entries lack the fields that reports need",
-        )
-        .next("upgrade the gate, or use `qgate audit query`"));
-    }
-    Ok(())
-}
