@@ -30,7 +30,7 @@ pub struct StoredTokens {
 /// Keeps the tokens of grants for all nodes. Errors are texts for this node's log.
 pub trait TokenStore: Send + Sync {
     /// Waits until [`Self::read`] shows every earlier write, and returns whether the store can be
-    /// used. It cannot while the cluster's feature level is too low.
+    /// used. If it cannot, new tokens stay in memory until it can.
     fn catch_up(&self) -> BoxFuture<'_, Result<bool, String>>;
 
     /// Reads this node's copy, which may be behind.

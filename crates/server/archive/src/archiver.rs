@@ -9,10 +9,9 @@ use std::time::Duration;
 
 use futures::future::{join_all, join4};
 use gate::Gate;
-use ledger::query::{self, ClusterMode, Read, archive};
+use ledger::query::{self, ClusterMode, archive};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
-use types::Feature;
 
 use crate::error::ArchiveError;
 use crate::leader::Leader;
@@ -211,7 +210,6 @@ impl Archiver {
 
     async fn report(&self) {
         let Node { gate, source, meters, settings } = &self.node;
-        let mut has_warned = false;
         loop {
             source.drop_unused();
             let is_failing = self.is_unreadable.load(Ordering::Relaxed)
@@ -224,14 +222,6 @@ impl Archiver {
             gate.set_archive_failure(failure);
             if let Ok(state) = look(gate, |state| archive::state(state)) {
                 meters.intents.set(telemetry::number(state.moved));
-            }
-            if !has_warned && lacks_level(gate) {
-                has_warned = true;
-                let needed = Feature::Archive.level();
-                tracing::warn!(
-                    "nothing is archived below feature level {needed}; run `qgate cluster \
-                     raise-level`"
-                );
             }
             sleep(Job::Rewrite.interval(settings.after).max(POLL_EVERY)).await;
         }
@@ -256,13 +246,6 @@ pub fn watch_unconfigured(gate: Arc<Gate>) -> impl Future<Output = ()> + Send {
             sleep(MINUTE).await;
         }
     }
-}
-
-fn lacks_level(gate: &Gate) -> bool {
-    let is_low = |state: &dyn Read| {
-        Ok(query::cluster(state)?.is_some() && !query::has_feature(state, Feature::Archive)?)
-    };
-    gate.log().leading_term().is_some() && look(gate, is_low).unwrap_or(false)
 }
 
 impl Job {

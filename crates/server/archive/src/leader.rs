@@ -14,7 +14,7 @@ use ledger::query;
 use ledger::query::archive::Draft;
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::Instant;
-use types::{Digest, Feature};
+use types::Digest;
 
 use crate::error::{ArchiveError, blocking};
 use crate::folder::Folder;
@@ -48,11 +48,10 @@ pub(crate) struct Attempts {
 pub(crate) type Turn<'l> = MutexGuard<'l, Attempts>;
 
 impl<'n> Leader<'n> {
-    /// `None` until the cluster exists and has the archive's feature level.
+    /// `None` until the cluster exists.
     pub(crate) fn new(node: &'n Node, patience: Duration) -> Result<Option<Self>, ArchiveError> {
-        let (cluster, level) =
-            look(&node.gate, |state| Ok((query::cluster(state)?, query::feature_level(state)?)))?;
-        Ok(cluster.filter(|_| Feature::Archive.is_on_at(level)).map(|cluster| Self {
+        let cluster = look(&node.gate, |state| query::cluster(state))?;
+        Ok(cluster.map(|cluster| Self {
             node,
             folder: Folder::new(&cluster),
             cluster_id: cluster.id,

@@ -40,17 +40,16 @@ impl Examiner for NodeDoctor {
 
 impl NodeDoctor {
     async fn ask(&self, node: NodeId, run: &DoctorRun) -> Result<Vec<DoctorCheck>, ExamineError> {
-        let failed = |error: serde_json::Error| ExamineError::Failed(error.to_string());
+        let failed = |error: serde_json::Error| ExamineError(error.to_string());
         let request = serde_json::to_vec(run).map_err(failed)?;
         let answer = async {
             if node == self.node {
-                return self.examine(request).await.map_err(ExamineError::Failed);
+                return self.examine(request).await.map_err(ExamineError);
             }
             self.gate.log().examine(node, request).await
         };
         let answer = timeout(ANSWER_WITHIN, answer).await;
-        let answer =
-            answer.map_err(|_| ExamineError::Failed("it did not answer in time".into()))?;
+        let answer = answer.map_err(|_| ExamineError("it did not answer in time".into()))?;
         serde_json::from_slice(&answer?).map_err(failed)
     }
 }
@@ -71,21 +70,10 @@ fn merge(
     merged.into_iter().map(|(check, nodes)| DoctorCheck { nodes, ..check }).collect()
 }
 
-fn without_results(error: ExamineError) -> DoctorCheck {
-    let (result, why, cure) = match error {
-        ExamineError::OlderRelease => (
-            CheckResult::Warning,
-            "it runs an older release".to_owned(),
-            "upgrade the node, and run `qgate doctor` again",
-        ),
-        ExamineError::Failed(why) => (
-            CheckResult::Problem,
-            why,
-            "start the node or repair its network; `qgate cluster status` shows its state",
-        ),
-    };
+fn without_results(ExamineError(why): ExamineError) -> DoctorCheck {
+    let cure = "start the node or repair its network; `qgate cluster status` shows its state";
     let message = format!("nothing was tried from this voter: {why}");
-    DoctorCheck::new("cluster", None, "voters", result, message).with_cure(cure)
+    DoctorCheck::new("cluster", None, "voters", CheckResult::Problem, message).with_cure(cure)
 }
 
 #[cfg(test)]
@@ -95,10 +83,10 @@ mod tests {
     #[test]
     fn a_voter_without_results_is_named_and_shares_no_success() {
         let passed = || Ok(vec![DoctorCheck::new("sink", Some("a"), "tls", CheckResult::Ok, "")]);
-        let down = Err(ExamineError::Failed("connection refused".into()));
-        let answers = [passed(), Err(ExamineError::OlderRelease), passed(), down];
+        let down = Err(ExamineError("connection refused".into()));
+        let answers = [passed(), down, passed()];
         let merged = merge((1..).map(NodeId).zip(answers));
         let found: Vec<_> = merged.iter().map(|one| (one.result.as_str(), &*one.nodes)).collect();
-        assert_eq!(found, [("ok", &[1, 3][..]), ("warning", &[2]), ("problem", &[4])]);
+        assert_eq!(found, [("ok", &[1, 3][..]), ("problem", &[2])]);
     }
 }

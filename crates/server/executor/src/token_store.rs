@@ -59,7 +59,9 @@ impl LedgerTokens {
 
 impl TokenStore for LedgerTokens {
     fn catch_up(&self) -> BoxFuture<'_, Result<bool, String>> {
-        Box::pin(async { self.gate()?.stores_tokens().await.map_err(|error| error.to_string()) })
+        Box::pin(async {
+            self.gate()?.catch_up().await.map(|()| true).map_err(|error| error.to_string())
+        })
     }
 
     fn read(&self, grant: &RefreshGrant) -> Result<StoredTokens, String> {

@@ -3,7 +3,7 @@
 use cluster_log::{CLOCK_GAP_MS_MAX, ChangeError};
 use ledger::forms::cluster::ChangeCluster;
 use ledger::forms::{Command, RequestKey};
-use types::{Feature, LogTime};
+use types::LogTime;
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -29,7 +29,6 @@ impl Gate {
         stated: LogTime,
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
-        self.need_feature(Feature::TimeJumps, "confirming the time").await?;
         let now = self.known_time().await?;
         let wall = self.log.wall_time().ok_or(ChangeError::NoLeader)?;
         let off_ms = wall.0.abs_diff(stated.0);

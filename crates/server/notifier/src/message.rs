@@ -350,7 +350,6 @@ pub(crate) fn sample(notice: Notice, is_full: bool) -> Dispatch {
             waiting_for: None,
         },
         values: None,
-        approval_needs_values: true,
         is_restricted: false,
         is_test: false,
         addresses: None,

@@ -67,5 +67,7 @@ pub(crate) fn is_outdated(dispatch: &Dispatch) -> bool {
         Notice::Approved => intent.phase == Phase::Held,
         notice => notice.asks_for_approval() && intent.phase != Phase::Held,
     };
-    is_over && row.updates.is_none() && channel.kind.is_of_level_7()
+    is_over
+        && row.updates.is_none()
+        && !matches!(channel.kind, ChannelKind::Webhook | ChannelKind::Slack)
 }

@@ -104,7 +104,7 @@ fn length(text: &str) -> usize {
 /// if their channel shows values.
 pub(crate) fn reason_text(dispatch: &Dispatch, reason: &Reason) -> String {
     let hides_values = match &dispatch.to {
-        Some(Target::Channel(channel)) if dispatch.approval_needs_values => {
+        Some(Target::Channel(channel)) => {
             !channel.shows_values
                 && matches!(
                     channel.kind,

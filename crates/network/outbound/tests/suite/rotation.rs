@@ -18,7 +18,7 @@ struct Row {
     version: u64,
     text: Option<String>,
     leased_by: Option<u64>,
-    is_level_too_low: bool,
+    is_unusable: bool,
     refuses_writes: bool,
 }
 
@@ -42,7 +42,7 @@ impl Store {
 
 impl TokenStore for Store {
     fn catch_up(&self) -> BoxFuture<'_, Result<bool, String>> {
-        Box::pin(async { Ok(!self.row().is_level_too_low) })
+        Box::pin(async { Ok(!self.row().is_unusable) })
     }
 
     fn read(&self, _: &RefreshGrant) -> Result<StoredTokens, String> {
@@ -69,7 +69,7 @@ impl TokenStore for Store {
     ) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(async move {
             let mut row = self.row();
-            if row.refuses_writes || row.is_level_too_low {
+            if row.refuses_writes || row.is_unusable {
                 return Err("no leader".into());
             }
             if row.version == version {
@@ -151,13 +151,13 @@ async fn a_caller_that_gives_up_loses_no_token() {
 }
 
 #[tokio::test]
-async fn a_token_in_memory_is_stored_once_the_level_is_raised() {
+async fn a_token_in_memory_is_stored_once_the_store_is_usable() {
     let (server, store) = (AuthorizationServer::start().await, Store::default());
     let node = store.node(1, &server);
-    store.row().is_level_too_low = true;
+    store.row().is_unusable = true;
     assert_eq!((token(&node).await, token(&node).await), (bearer(1), bearer(2)));
     assert!(!node.save_tokens().await);
-    store.row().is_level_too_low = false;
+    store.row().is_unusable = false;
     assert!(node.save_tokens().await);
     assert_eq!(token(&store.node(2, &server)).await, bearer(3));
 }

@@ -262,7 +262,7 @@ pub struct Order<'a> {
     pub expected: &'a Expected,
     /// What an earlier claim reported of what it did, if there was one.
     pub account: Option<&'a str>,
-    /// Where the effect of the write is kept; `None` below feature level 17.
+    /// Where the effect of the write is kept; without a store it is not measured.
     pub effects: Option<&'a dyn EffectStore>,
     /// Those of the destination. The call has taken one, and may borrow others.
     pub slots: &'a Slots,

@@ -290,7 +290,7 @@ impl LeaderTerm {
                 let outcome = spans::within(trace, call).await;
                 let outcome = self.wait_if_unreachable(outcome, destination);
                 signal = HealthSignal::of(&outcome);
-                reported(outcome, &self.gate, destination)
+                reported(outcome)
             }
             Ok(None) => not_started("the intent cannot be found"),
             Err(error) => not_started(&error.to_string()),

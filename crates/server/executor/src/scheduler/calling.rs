@@ -1,14 +1,12 @@
 //! The call of one attempt: what its connector is given.
 
-use std::borrow::Cow;
-
 use futures::future::BoxFuture;
 use gate::Work;
 use gate::rollbacks::StatementTable;
 use ledger::forms::execution::OrderRow;
 use ledger::forms::previews::TargetRows;
 use types::limits::ROWS_CHUNK_BYTES;
-use types::{Connector, Destination, Feature, IntentId, NamespaceId, PostgresTarget};
+use types::{Destination, IntentId, NamespaceId};
 
 use crate::connectors::measurement::{EffectStore, Measurement};
 use crate::connectors::records::Fault;
@@ -40,7 +38,6 @@ impl LeaderTerm {
                 Err(error) => return Outcome::NotReady { why: error.to_string() },
             };
         }
-        let keeps_effects = self.gate.has_feature(Feature::WriteEffects).unwrap_or(false);
         let guard = OfOrder { leader_term: self, namespace, order: claimed };
         let slots = &*self.slots.get(&work.namespace_name, destination, u16::MAX);
         let _slot = slots.take().await;
@@ -54,12 +51,11 @@ impl LeaderTerm {
             material: &material(&work),
             expected: &expected,
             account: claimed.account.as_deref(),
-            effects: keeps_effects.then_some(&guard as &dyn EffectStore),
+            effects: Some(&guard),
             slots,
         };
         let table = StatementTable::from_proposal(&work.content.proposal);
-        let writer = self.writer(destination);
-        let writer = StatementTable::writer(table.as_ref(), &writer);
+        let writer = StatementTable::writer(table.as_ref(), destination.writer());
         let outcome =
             connectors::call(connectors::of(&writer), &self.context, &order, &guard).await;
         if is_rollback { rollbacks::outcome(outcome, &work, order.attempt) } else { outcome }
@@ -84,26 +80,6 @@ impl LeaderTerm {
         };
         let writer = connectors::of(serving.writer());
         _ = connectors::call(writer, &self.context, &order, &|| self.begins()).await;
-    }
-
-    /// The connector of a destination. Triggers and cascades are not limited until the feature
-    /// level lets a destination declare them.
-    fn writer<'d>(&self, destination: &'d Destination) -> Cow<'d, Connector> {
-        let lacks = |feature| self.gate.has_feature(feature).is_ok_and(|has| !has);
-        match destination.writer() {
-            Connector::Postgres(target) if lacks(Feature::SqlEffects) => {
-                let mut target = target.clone();
-                target.also_changes = vec![PostgresTarget::ANY_TABLE.into()];
-                Cow::Owned(Connector::Postgres(target))
-            }
-            // Likewise, undeclared `ETag`s are not sent until a destination can opt out.
-            Connector::Rest(target) if lacks(Feature::ConditionalWrites) => {
-                let mut target = target.clone();
-                target.ignores_etags = true;
-                Cow::Owned(Connector::Rest(target))
-            }
-            unchanged => Cow::Borrowed(unchanged),
-        }
     }
 }
 

@@ -11,12 +11,10 @@ use std::time::Duration;
 
 use gate::rollbacks::StatementTable;
 use gate::{Gate, GateError, Read, Work, count_changes};
-use ledger::forms::previews::{
-    AffectedTable, DiffCounts, Reading, RowsRead, TargetRow, TargetRows,
-};
+use ledger::forms::previews::{DiffCounts, Reading, RowsRead, TargetRow, TargetRows};
 use tokio::time::{sleep, timeout};
 use types::limits::{ROWS_AT_A_TIME, ROWS_BYTES_MAX, ROWS_CHUNK_BYTES, SQL_TRANSACTION_MS_MAX};
-use types::{Connector, Destination, Digest, Feature, IntentId, NamespaceId, Operation, Phase};
+use types::{Connector, Destination, Digest, IntentId, NamespaceId, Operation, Phase};
 
 use crate::connectors::records::{Current, Fault, Record, Refused, place, records, refused};
 use crate::connectors::retry::pause;
@@ -198,24 +196,8 @@ impl LeaderTerm {
         let last = self.gate.preview(work.namespace, work.head.id).map_err(|_| Stopped::Void)?;
         let measured = last.as_ref().and_then(|last| last.measured.as_deref());
         let counted = connector.preview_statement(&self.context, (namespace, &material), measured);
-        if let Some(mut chunk) = counted.await? {
-            let level = self.gate.feature_level().map_err(|_| Stopped::Void)?;
-            // An older node may run the statement, and would neither compare nor keep its rows.
-            if !Feature::SqlEffects.is_on_at(level) {
-                chunk.tables.iter_mut().for_each(AffectedTable::forget_rows);
-            }
-            if !Feature::WriteEffects.is_on_at(level) {
-                chunk.summary = None;
-                chunk.rows.iter_mut().for_each(|row| row.after = None);
-            }
+        if let Some(chunk) = counted.await? {
             keeping.counts = statement_counts(&chunk);
-            if !Feature::OverwrittenValues.is_on_at(level) {
-                keeping.counts.is_incomplete = false;
-                if let Some(statement) = chunk.summary.as_mut().and_then(|it| it.statement.as_mut())
-                {
-                    statement.overwritten = None;
-                }
-            }
             keeping.chunk = chunk;
             self.keep(&mut keeping).await?;
             return Ok(keeping.read());
@@ -287,7 +269,6 @@ struct PreviewWriter<'g> {
     counts: DiffCounts,
     /// It is a rollback.
     puts_back: bool,
-    keeps_literals: bool,
 }
 
 impl<'g> PreviewWriter<'g> {
@@ -302,7 +283,6 @@ impl<'g> PreviewWriter<'g> {
             digests: Vec::new(),
             counts: DiffCounts::default(),
             puts_back: work.content.proposal.undoes.is_some(),
-            keeps_literals: gate.has_feature(Feature::Undo).unwrap_or(false),
         }
     }
 
@@ -317,7 +297,7 @@ impl<'g> PreviewWriter<'g> {
         let asked = (record.operation, &record.set.values());
         count_changes(&mut self.counts, asked, before.as_ref(), wrote.as_ref());
         let before = row.found.then(|| row.before.text());
-        let literals = row.literals.filter(|_| self.keeps_literals);
+        let literals = row.literals;
         let row =
             TargetRow { id: row.id, before, whole: row.whole, literals, ..Default::default() };
         self.bytes += row.bytes();

@@ -1,9 +1,8 @@
 //! What the ledger, the log and the metrics are told of a connector's outcome.
 
-use gate::Gate;
 use ledger::forms::execution::{AttemptEnd, OrderRow, ReportAttempt};
 use serde_json::{Value, json};
-use types::{Destination, Effect, Feature};
+use types::Effect;
 
 use crate::connectors::Outcome;
 use crate::meters::Counted;
@@ -37,8 +36,8 @@ pub(super) fn counted(ended: AttemptEnd) -> Counted {
 /// How an attempt ended, its result, and why it has not succeeded.
 type AttemptReport = (AttemptEnd, Option<Value>, Option<String>);
 
-/// What is reported of an outcome, in words that the cluster's feature level has.
-pub(super) fn reported(outcome: Outcome, gate: &Gate, destination: &Destination) -> AttemptReport {
+/// What is reported of an outcome.
+pub(super) fn reported(outcome: Outcome) -> AttemptReport {
     match outcome {
         Outcome::Succeeded { answer, .. } => (AttemptEnd::Succeeded, Some(answer), None),
         Outcome::Failed { effect, why, answer } => {
@@ -57,14 +56,7 @@ pub(super) fn reported(outcome: Outcome, gate: &Gate, destination: &Destination)
             (AttemptEnd::InDoubt, Some(json!({ "error": why, "answer": answer })), Some(why))
         }
         Outcome::Interrupted { why, answer, .. } => {
-            let is_empty = |list: &str| answer[list].as_array().is_none_or(Vec::is_empty);
-            let ended = match gate.feature_level().unwrap_or(0) {
-                level if Feature::Resumption.is_on_at(level) => AttemptEnd::Interrupted,
-                _ if destination.may_repeat() || !is_empty("in_doubt") => AttemptEnd::InDoubt,
-                _ if is_empty("written") => AttemptEnd::Failed(Effect::None),
-                _ => AttemptEnd::Failed(Effect::Partial),
-            };
-            (ended, Some(json!({ "error": why, "answer": answer })), Some(why))
+            (AttemptEnd::Interrupted, Some(json!({ "error": why, "answer": answer })), Some(why))
         }
         Outcome::Drifted { why } => (AttemptEnd::Drifted, None, Some(why)),
         Outcome::OverCeiling { why, measured } => (AttemptEnd::Drifted, Some(measured), Some(why)),

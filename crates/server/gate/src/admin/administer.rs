@@ -7,9 +7,8 @@ use ledger::forms::cluster::{Bootstrap, CreateNamespace, CreateTemporaryNamespac
 use ledger::forms::rules::{ApplyPolicies, PolicySourceRow, SourceFile};
 use ledger::forms::{Command, Reply, RequestKey};
 use ledger::query;
-use policy::PolicySet;
 use policy_compiler::Compiled;
-use types::{AgentId, AgentStatus, Feature, KeyId, NamespaceId, Role};
+use types::{AgentId, AgentStatus, KeyId, NamespaceId, Role};
 use yaml_reader::Problem;
 
 use crate::errors::GateError;
@@ -136,7 +135,6 @@ impl Gate {
         }
         if principal.verifies_users {
             caller.ok_or(GateError::NoKey)?;
-            self.need_feature(Feature::VerifiedUsers, "`verifies_users`").await?;
         }
         for _ in 0..TRIES_MAX {
             let (key, first) = self.first_key(&principal.name);
@@ -232,9 +230,6 @@ impl Gate {
         lifetime_ms: Option<u64>,
         request_key: Option<RequestKey>,
     ) -> Result<NewNamespace, GateError> {
-        if lifetime_ms.is_some() {
-            self.need_feature(Feature::TemporaryNamespaces, "a temporary namespace").await?;
-        }
         for _ in 0..TRIES_MAX {
             let (key, admin) = self.first_key("admin");
             let (agent, name) = (admin.agent, name.clone());
@@ -262,7 +257,6 @@ impl Gate {
         caller: &Caller,
         name: String,
     ) -> Result<CommandReply, GateError> {
-        self.need_feature(Feature::TemporaryNamespaces, "removing a namespace").await?;
         self.command(caller, None, Command::RemoveNamespace(name)).await
     }
 
@@ -330,25 +324,14 @@ impl Gate {
         Compiled { set, warnings }: &mut Compiled,
         missing: MissingMembers,
     ) -> Result<Vec<Problem>, GateError> {
-        let mut problems = self.beyond_level(set).await?;
-        if problems.is_empty() {
-            let found = self.beyond_groups(namespace, set, missing).await?;
-            problems = found.problems;
-            warnings.extend(found.warnings);
-        }
+        let found = self.beyond_groups(namespace, set, missing).await?;
+        let problems = found.problems;
+        warnings.extend(found.warnings);
         if problems.is_empty() {
             warnings.extend(self.beyond_people(namespace, set)?);
             warnings.extend(self.rule_warnings(namespace, set)?);
         }
         Ok(problems)
-    }
-
-    /// A problem for each part of a set that needs a higher feature level than the cluster has.
-    pub(super) async fn beyond_level(&self, set: &PolicySet) -> Result<Vec<Problem>, GateError> {
-        if policy_compiler::beyond_level(set, self.feature_level()?).is_empty() {
-            return Ok(Vec::new());
-        }
-        Ok(policy_compiler::beyond_level(set, self.level_for(types::levels::FEATURE_LEVEL).await?))
     }
 
     /// Puts or deletes one document of the active set.

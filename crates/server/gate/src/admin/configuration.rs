@@ -134,7 +134,6 @@ impl Gate {
             review_groups(&state, namespace, set, changes.missing_members, IN_THE_FOLDER)
         });
         let mut found = groups.await?;
-        found.problems.extend(self.beyond_level(set).await?);
         found.warnings.extend(warnings.iter().cloned());
         found.warnings.extend(self.beyond_people(namespace, set)?);
         found.warnings.extend(self.history_warnings(namespace, set)?);

@@ -9,7 +9,7 @@ use ledger::forms::outward::{ApplyChannels, ApplyDestinations, SetHead};
 use ledger::forms::{Command, Fault, Refusal, Reply};
 use ledger::query::{self, Read};
 use types::limits::POLICY_PROBLEMS_MAX;
-use types::{Channel, Destination, Feature, NamespaceId, Notice, Role, destination};
+use types::{Channel, Destination, NamespaceId, Role, destination};
 use yaml_reader::Problem;
 
 use crate::admin::checks::DocumentChecks;
@@ -209,14 +209,12 @@ impl Gate {
     ) -> Result<(Vec<T>, Vec<Problem>), GateError> {
         let name = self.namespace_name(namespace)?;
         let checks = self.settings().documents.clone();
-        let level = self.level_for(types::levels::FEATURE_LEVEL).await?;
         // A hostile document can take long to parse, so this never runs on a request thread.
         let reading = self.pool().large(move || {
             let (mut set, mut problems) = (Vec::new(), Vec::new());
             for (file, source) in documents {
                 match T::read(&file, &source) {
                     Ok(document) => {
-                        problems.extend(too_new(&document, level));
                         problems.extend(faults(&document, &checks, &name));
                         set.push(document);
                     }
@@ -228,13 +226,6 @@ impl Gate {
         });
         Ok(reading.await?)
     }
-}
-
-/// Refuses documents that older nodes, which may still run, do not support.
-fn too_new<T: Setting>(document: &T, level: u32) -> Option<Problem> {
-    let (word, needed) = document.newest_word().filter(|(_, needed)| *needed > level)?;
-    let message = policy_compiler::needs_level(word, needed, level);
-    Some(documents::problem_at(document.name(), document.source(), word, message))
 }
 
 /// This node's objection to a document with valid syntax.
@@ -275,10 +266,6 @@ pub(crate) trait Setting: Clone + Send + Sync + Sized + 'static {
     fn invalid(problems: Vec<Problem>) -> GateError;
     /// This node's objection to it; takes the namespace's name.
     fn check(&self, checks: &DocumentChecks, namespace: &str) -> Result<(), String>;
-    /// The key or value that needs the highest feature level, with that level.
-    fn newest_word(&self) -> Option<(&'static str, u32)> {
-        None
-    }
     /// Whether it names groups or principals.
     fn names_people(&self) -> bool {
         false
@@ -310,34 +297,6 @@ impl Setting for Destination {
 
     fn check(&self, checks: &DocumentChecks, _: &str) -> Result<(), String> {
         checks.check_destination.as_ref().map_or(Ok(()), |check| check(self))
-    }
-
-    fn newest_word(&self) -> Option<(&'static str, u32)> {
-        if let types::Connector::Postgres(target) = &self.connector
-            && !target.also_changes.is_empty()
-        {
-            return Some(("also_changes", Feature::SqlEffects.level()));
-        }
-        if matches!(&self.connector, types::Connector::Http(target) if target.derives_key) {
-            return Some(("idempotency: derived", Feature::DerivedKeys.level()));
-        }
-        if matches!(&self.connector, types::Connector::Rest(target) if target.writes_in_parallel) {
-            return Some(("parallel_writes", Feature::ParallelWrites.level()));
-        }
-        if matches!(&self.connector, types::Connector::Rest(target) if target.ignores_etags) {
-            return Some(("ignore_etags", Feature::ConditionalWrites.level()));
-        }
-        if self.waits_if_unreachable {
-            return Some(("if_unreachable", Feature::UnreachableWaits.level()));
-        }
-        let of_level_8 = self.read_only.then_some(("read_only", Feature::Conditions.level()));
-        let of_level_9 = self.key_of_level_9().map(|key| (key, Feature::Statements.level()));
-        let of_level_10 =
-            self.word_of_level_10().map(|word| (word, Feature::BatchWildcards.level()));
-        of_level_10
-            .or(of_level_9)
-            .or(of_level_8)
-            .or(self.key_of_level_3().map(|key| (key, Feature::DestinationOptions.level())))
     }
 
     fn name(&self) -> &str {
@@ -382,19 +341,6 @@ impl Setting for Channel {
 
     fn check(&self, checks: &DocumentChecks, _: &str) -> Result<(), String> {
         checks.check_channel.as_ref().map_or(Ok(()), |check| check(self))
-    }
-
-    fn newest_word(&self) -> Option<(&'static str, u32)> {
-        let event = |notice: Notice| self.events.contains(&notice).then_some(notice.name());
-        let kind = self.kind.is_of_level_7().then_some(self.kind.name());
-        let of_level_7 = kind.or(self.groups.as_ref().map(|_| "groups"));
-        let of_level_7 =
-            of_level_7.or(event(Notice::Escalated)).map(|word| (word, Feature::People.level()));
-        let of_level_11 = self.shows_values.then_some(("show_values", Feature::Review.level()));
-        let of_level_17 =
-            self.mails_approvers().then_some(("approvers", Feature::NamedApprovers.level()));
-        let of_level_3 = event(Notice::Expiring).map(|word| (word, Feature::Expiry.level()));
-        of_level_17.or(of_level_11).or(of_level_7).or(of_level_3)
     }
 
     fn names_people(&self) -> bool {

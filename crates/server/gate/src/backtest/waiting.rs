@@ -39,7 +39,7 @@ pub fn waiting(
     now: LogTime,
 ) -> Result<Waiting, GateError> {
     let mut rehearsal = Rehearsal::new(state, namespace, set.clone(), now)?;
-    let engine = Engine::new(set, rehearsal.version()).at_level(query::feature_level(state)?);
+    let engine = Engine::new(set, rehearsal.version());
     let destinations =
         query::settings_head(state, namespace)?.destinations.map(|head| head.version);
     let candidate = InForce::trying(Arc::new(engine), state, namespace, destinations)?;

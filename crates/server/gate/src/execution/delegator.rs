@@ -50,7 +50,6 @@ pub(super) fn for_delegator(
             waiting_for: None,
         },
         values: None,
-        approval_needs_values: true,
         is_restricted: false,
         is_test: false,
         addresses: is_mail.then(|| delegator.addresses()),

@@ -4,7 +4,7 @@ use ledger::forms::execution::{
     ClaimOrder, Heartbeat, IssueOrder, KeptStates, OrderRow, ReportOrder, Resolve, Starter,
 };
 use ledger::forms::{Command, Reply, RequestKey};
-use types::{Digest, Effect, ExecutionId, Feature, IntentId, NamespaceId};
+use types::{Digest, Effect, ExecutionId, IntentId, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -52,6 +52,16 @@ pub struct ReportRequest {
     pub states: Option<Box<KeptStates>>,
 }
 
+impl ReportRequest {
+    fn into_command(self, token: Option<Digest>) -> Command {
+        let Self { execution, succeeded, effect, result, executed_at, doubt, states } = self;
+        let states = states.filter(|_| succeeded);
+        let report =
+            ReportOrder { execution, token, succeeded, effect, result, executed_at, doubt, states };
+        Command::ReportOrder(Box::new(report))
+    }
+}
+
 impl Gate {
     /// Issues the order of an allowed intent, with a lease if the caller sends heartbeats.
     ///
@@ -66,15 +76,8 @@ impl Gate {
         starter: &Starter,
         request_key: Option<RequestKey>,
     ) -> Result<IssuedOrder, GateError> {
-        if lease_ms.is_some() {
-            self.need_feature(Feature::GuardedCalls, "`lease`").await?;
-        }
-        if starter.repeats.is_some() {
-            self.need_feature(Feature::Repeats, "`repeat_window`").await?;
-        }
-        let is_kept = starter.repeats.is_some()
-            || starter.target_key.is_some()
-            || (starter.run.is_some() && self.has_feature(Feature::Selection)?);
+        let is_kept =
+            starter.repeats.is_some() || starter.target_key.is_some() || starter.run.is_some();
         let holder = Holder::Agent { lease_ms, starter: is_kept.then_some(starter) };
         self.hand_out(caller, (intent, mode), holder, request_key).await
     }
@@ -152,7 +155,7 @@ impl Gate {
         token: &str,
         report: ReportRequest,
     ) -> Result<CommandReply, GateError> {
-        let command = self.report_command(report, Some(keys::hash(token))).await?;
+        let command = report.into_command(Some(keys::hash(token)));
         self.without_key(NamespaceId::CLUSTER, command).await
     }
 
@@ -166,7 +169,7 @@ impl Gate {
         report: ReportRequest,
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
-        self.command(caller, request_key, self.report_command(report, None).await?).await
+        self.command(caller, request_key, report.into_command(None)).await
     }
 
     /// Accepts a worker's heartbeat authorized by its order's token.
@@ -207,25 +210,5 @@ impl Gate {
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
         self.command(caller, request_key, Command::Resolve(resolve)).await
-    }
-
-    async fn report_command(
-        &self,
-        report: ReportRequest,
-        token: Option<Digest>,
-    ) -> Result<Command, GateError> {
-        let ReportRequest { execution, succeeded, effect, result, executed_at, doubt, states } =
-            report;
-        let mut states = states.filter(|_| succeeded);
-        // Refusing the report would leave the write in doubt.
-        if states.is_some() && !self.supports(Feature::GuardedRollbacks).await? {
-            states = None;
-        }
-        if doubt.is_some() {
-            self.need_feature(Feature::GuardedCalls, "the status `in_doubt`").await?;
-        }
-        let report =
-            ReportOrder { execution, token, succeeded, effect, result, executed_at, doubt, states };
-        Ok(Command::ReportOrder(Box::new(report)))
     }
 }

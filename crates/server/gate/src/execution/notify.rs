@@ -13,8 +13,8 @@ use payload_views::listing;
 use payloads::Payload;
 use policy::PolicySet;
 use types::{
-    AgentId, Channel, DeliveryId, Digest, Feature, IntentId, LogTime, NamespaceId, Notice, Phase,
-    Proposal, Reason, WebhookId,
+    AgentId, Channel, DeliveryId, Digest, IntentId, LogTime, NamespaceId, Notice, Phase, Proposal,
+    Reason, WebhookId,
 };
 
 use crate::errors::GateError;
@@ -65,8 +65,6 @@ pub struct Dispatch {
     pub intent: NotifiedIntent,
     /// Its values, once [`Gate::values_for`] has read them for a channel that shows them.
     pub values: Option<NotifiedValues>,
-    /// Whether Approve may be offered only together with the values; from feature level 11 on.
-    pub approval_needs_values: bool,
     /// Whether the receiver may learn only that the intent exists. Its content is left out then.
     pub is_restricted: bool,
     /// For a channel that mails approvers, their addresses. One who has none is `None`.
@@ -201,9 +199,6 @@ impl Gate {
         request: WebhookRequest,
     ) -> Result<CommandReply, GateError> {
         let events = Some(request.events).filter(|events| !events.is_empty());
-        if events.is_some() {
-            self.need_feature(Feature::GuardedCalls, "`events`").await?;
-        }
         let standing = self.look(|state, _| {
             Ok(query::webhook(state, caller.namespace, request.intent)?.map(|row| row.id))
         })?;
@@ -321,7 +316,6 @@ impl Gate {
                 reasons: content.decision.reasons,
                 intent,
                 values: None,
-                approval_needs_values: query::has_feature(state, Feature::Review)?,
             }))
         })?;
         Ok(found.map(|one| if one.is_restricted { one.without_content() } else { one }))

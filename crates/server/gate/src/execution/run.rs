@@ -11,7 +11,7 @@ use ledger::forms::intents::{Content, Head};
 use ledger::forms::{Command, Effect, Refusal, Reply};
 use ledger::query::{self, Serving};
 use tokio::sync::broadcast;
-use types::{Destination, ExecutionId, Feature, FreezeId, IntentId, LogIndex, NamespaceId, Phase};
+use types::{Destination, ExecutionId, FreezeId, IntentId, LogIndex, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -146,9 +146,8 @@ impl Gate {
         (fault, retry_after): (Option<String>, Duration),
     ) -> Result<(), GateError> {
         let (name, document) = (destination.name.clone(), destination.digest);
-        let is_sent = !retry_after.is_zero() && self.has_feature(Feature::Resumption)?;
-        let retry_after_ms =
-            is_sent.then(|| retry_after.as_millis().try_into().unwrap_or(u64::MAX));
+        let retry_after_ms = (!retry_after.is_zero())
+            .then(|| retry_after.as_millis().try_into().unwrap_or(u64::MAX));
         let command = SwitchBreaker { epoch, destination: name, document, fault, retry_after_ms };
         self.without_key(namespace, Command::SwitchBreaker(Box::new(command))).await?;
         Ok(())

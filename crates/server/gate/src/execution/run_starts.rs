@@ -2,7 +2,7 @@
 
 use ledger::forms::runs::{ChangeRun, RunAction, StartId};
 use ledger::forms::{Command, RequestKey};
-use types::{Digest, Feature};
+use types::Digest;
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -26,7 +26,6 @@ impl Gate {
         action: RunAction,
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
-        self.need_feature(Feature::Jobs, "recording the starts of a run").await?;
         let command = ChangeRun { name: Digest::of(name.as_bytes()), action };
         self.command(caller, request_key, Command::ChangeRun(Box::new(command))).await
     }

@@ -1,5 +1,5 @@
 //! What the cluster shares about secrets: the tokens of OAuth grants, and which destinations wait
-//! for a secret. Both need feature level 10.
+//! for a secret.
 //!
 //! Invariant: tokens enter the log only encrypted, with a key that needs both the data key and the
 //! refresh token of the configuration.
@@ -8,7 +8,7 @@ use cluster_keys::seal::DataKey;
 use ledger::forms::secrets::{ChangeTokens, ReportSecrets, TokenChange, TokenRow};
 use ledger::forms::{Command, Fault};
 use ledger::query;
-use types::{Digest, Feature, IntentId, LogIndex, NamespaceId};
+use types::{Digest, IntentId, LogIndex, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -46,14 +46,12 @@ pub enum GrantLease {
 }
 
 impl Gate {
-    /// Waits until this node has applied everything that the cluster has committed, and returns
-    /// whether the cluster stores tokens.
+    /// Waits until this node has applied everything that the cluster has committed.
     ///
     /// # Errors
     /// [`GateError::Log`] without a quorum.
-    pub async fn stores_tokens(&self) -> Result<bool, GateError> {
-        let level = self.read(Freshness::default(), |state, _| Ok(query::feature_level(state)?));
-        Ok(Feature::Secrets.is_on_at(level.await?.0))
+    pub async fn catch_up(&self) -> Result<(), GateError> {
+        self.read(Freshness::default(), |_, _| Ok(())).await.map(drop)
     }
 
     /// The tokens of a grant, as applied on this node.
@@ -115,7 +113,7 @@ impl Gate {
     }
 
     /// Reports whether the executor has the secrets for an intent, unless the ledger already says
-    /// so or the feature level is too low.
+    /// so.
     ///
     /// # Errors
     /// [`GateError`]: it must be reported again.
@@ -131,8 +129,7 @@ impl Gate {
                 return Ok(query::secret_unavailable_at(state, namespace, destination)?.is_some());
             }
             let Some(head) = query::head(state, namespace, intent)? else { return Ok(false) };
-            Ok(query::has_feature(state, Feature::Secrets)?
-                && !query::waits_for_secret(state, namespace, destination, &head)?)
+            Ok(!query::waits_for_secret(state, namespace, destination, &head)?)
         })?;
         if is_news {
             let report = ReportSecrets { epoch, destination: destination.into(), are_available };
@@ -147,7 +144,6 @@ impl Gate {
         if_version: u64,
         change: TokenChange,
     ) -> Result<(), GateError> {
-        self.need_feature(Feature::Secrets, "storing OAuth tokens").await?;
         let command =
             ChangeTokens { grant: grant.id(), secret: grant.secret.into(), if_version, change };
         self.without_key(NamespaceId::CLUSTER, Command::ChangeTokens(Box::new(command))).await?;

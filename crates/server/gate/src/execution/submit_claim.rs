@@ -7,7 +7,7 @@ use failpoints::Bug;
 use ledger::forms::execution::{OrderRow, SubmitClaim};
 use ledger::forms::intents::{Content, Head};
 use ledger::query;
-use types::{Digest, ExecutionId, Feature, IntentId, NamespaceId, Phase};
+use types::{Digest, ExecutionId, IntentId, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -26,24 +26,22 @@ pub struct SubmitOrder {
 }
 
 impl Gate {
-    /// The claim for a submit; `None` while the cluster's feature level is too low for it, or the
-    /// cluster may be replaced. The caller then asks for the order.
-    ///
-    /// # Errors
-    /// [`GateError::Fault`].
+    /// The claim for a submit; `None` while the cluster may be replaced. The caller then asks for
+    /// the order.
+    #[must_use]
     pub fn new_submit_claim(
         &self,
         nonce: Digest,
         lease_ms: Option<u64>,
-    ) -> Result<Option<Box<SubmitClaim>>, GateError> {
-        if !self.has_feature(Feature::Claim)? || self.may_be_replaced() {
-            return Ok(None);
+    ) -> Option<Box<SubmitClaim>> {
+        if self.may_be_replaced() {
+            return None;
         }
         let execution = ExecutionId(self.ids.next());
         let (token_hash, token_sealed) = self.new_token(execution);
         let claim =
             SubmitClaim { execution, token_hash, token_sealed, lease_ms, nonce, target_key: None };
-        Ok(Some(Box::new(claim)))
+        Some(Box::new(claim))
     }
 
     /// The order that a submit with this nonce has claimed, as long as it can be reported. A reply

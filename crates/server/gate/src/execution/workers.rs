@@ -16,7 +16,7 @@ use ledger::query::{self, ClaimFilter};
 use tokio::sync::broadcast;
 use tokio::sync::broadcast::error::TryRecvError;
 use tokio::time::Instant;
-use types::{Feature, IntentId};
+use types::IntentId;
 
 use crate::errors::GateError;
 use crate::execution::claim_queues::ClaimQueue;
@@ -58,12 +58,7 @@ impl Gate {
         request_key: Option<RequestKey>,
         over: impl Future<Output = ()>,
     ) -> Result<Option<IssuedOrder>, GateError> {
-        let mode = if request.restores.is_empty() {
-            MODE
-        } else {
-            self.need_feature(Feature::GuardedRollbacks, "`restores`").await?;
-            RESTORE_MODE
-        };
+        let mode = if request.restores.is_empty() { MODE } else { RESTORE_MODE };
         let lease = Holder::Worker { lease_ms: request.lease_ms };
         let claim = |intent| self.hand_out(caller, (intent, mode.into()), lease, request_key);
         if let Some(key) = &request_key

@@ -12,7 +12,7 @@ use ledger::forms::{Command, RequestKey};
 use ledger::query;
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use types::{Feature, NamespaceId, Quota, QuotaSubject};
+use types::{NamespaceId, Quota, QuotaSubject};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -138,7 +138,6 @@ impl Gate {
         namespace: NamespaceId,
         row: QuotaRow,
     ) -> Result<CommandReply, GateError> {
-        self.need_feature(Feature::Quotas, "a quota").await?;
         self.command(caller, None, Command::SetQuota(Box::new(SetQuota { namespace, row }))).await
     }
 }

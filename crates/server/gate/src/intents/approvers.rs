@@ -15,7 +15,7 @@ use ledger::forms::rules::answers_digest;
 use ledger::query;
 use policy::Facts;
 use tokio::time::Instant;
-use types::{Digest, Feature, IntentId, NamespaceId};
+use types::{Digest, IntentId, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -73,9 +73,6 @@ impl<'g> ApproverSweep<'g> {
         namespace: NamespaceId,
         heads: &[Head],
     ) -> Result<(), GateError> {
-        if heads.is_empty() || !self.gate.has_feature(Feature::FollowedApprovers)? {
-            return Ok(());
-        }
         for group in heads.chunks(CHECKED_TOGETHER) {
             let mut checks = Vec::new();
             for head in group {

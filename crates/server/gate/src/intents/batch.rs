@@ -18,8 +18,7 @@ use crate::handle::Gate;
 use crate::intents::attempts::TRIES_MAX;
 use crate::intents::candidate::{Candidate, SubmitRequest};
 use crate::intents::engines::InForce;
-use crate::intents::submit::{Turn, features};
-use crate::levels::check_feature;
+use crate::intents::submit::Turn;
 use crate::people::caller::{Caller, CommandReply, Queued};
 
 /// Items that are parsed and prepared together.
@@ -105,7 +104,7 @@ impl Gate {
                     turn = self.turns().piece(caller.who(), items, bytes).await;
                 }
                 // The channel has room for all pieces, so this fails only if the receiver is gone.
-                if queue.send((self.queue_all(caller, ready).await, turn)).await.is_err() {
+                if queue.send((self.queue_all(caller, ready), turn)).await.is_err() {
                     return;
                 }
             }
@@ -142,12 +141,11 @@ impl Gate {
             Ok(now) => now,
             Err(error) => return all_failed(items, &error),
         };
-        let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace);
-        let (in_force, trace) = match (in_force, self.trace_to_store()) {
-            (Ok(in_force), Ok(trace)) => (in_force, trace),
-            (Err(error), _) | (_, Err(error)) => return all_failed(items, &error),
+        let in_force = match self.engines.in_force(self.log.as_ref(), caller.namespace) {
+            Ok(in_force) => in_force,
+            Err(error) => return all_failed(items, &error),
         };
-        let (ids, caller) = (self.ids.clone(), caller.clone());
+        let (ids, caller, trace) = (self.ids.clone(), caller.clone(), traces::current());
         let work = move || {
             let ready = |request: Result<SubmitRequest, E>| {
                 let request = request.map_err(NotJudged::Unread)?;
@@ -174,16 +172,9 @@ impl Gate {
         all
     }
 
-    async fn queue_all<E>(&self, caller: &Caller, ready: Vec<Ready<E>>) -> VecDeque<Waiting<E>> {
-        let used = ready.iter().flatten().flat_map(|(candidate, _)| features(candidate));
-        let highest = used.map(|(needed, _)| needed.level()).max().unwrap_or(0);
-        let level = self.level_for(highest).await;
+    fn queue_all<E>(&self, caller: &Caller, ready: Vec<Ready<E>>) -> VecDeque<Waiting<E>> {
         let queue = |item: Ready<E>| {
             let (candidate, bytes) = item?;
-            for (needed, what) in features(&candidate) {
-                let checked = level.clone().and_then(|level| check_feature(level, needed, what));
-                checked.map_err(NotJudged::Failed)?;
-            }
             let request_key = candidate.envelope().request_key.as_ref();
             let identity = candidate.submit().identity.as_deref();
             self.check_daily_quotas(caller, request_key, identity).map_err(NotJudged::Failed)?;
@@ -232,7 +223,7 @@ impl Gate {
                 Err(error) => all_failed(items, &error),
             };
             let ready = self.all_with_lookups(caller, ready).await;
-            let mut waiting = self.queue_all(caller, ready).await;
+            let mut waiting = self.queue_all(caller, ready);
             for place in parked {
                 let turn = match place {
                     Some(judged) => Turn::Done(judged),

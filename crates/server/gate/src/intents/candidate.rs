@@ -95,9 +95,7 @@ impl Candidate {
         let (salt, joins) = (salt(), request.joins.then_some(true));
         let said = context.as_ref().map(payloads::json::canonical);
         let size = bytes.as_ref().map_or(0, Vec::len);
-        let labels = in_force
-            .keeps_labels
-            .then(|| labels(in_force.engine.set(), &proposal, &payload, size, run));
+        let labels = Some(labels(in_force.engine.set(), &proposal, &payload, size, run));
         let identity = identity(request.identity, &payload, metadata.as_ref());
         let submit = Submit {
             intent,
@@ -117,7 +115,7 @@ impl Candidate {
             trace,
             labels,
             identity: (identity != SubmitIdentity::default()).then(|| Box::new(identity)),
-            address: caller.address.filter(|_| in_force.keeps_addresses),
+            address: caller.address,
         };
         let envelope = Envelope {
             request: random(),
@@ -158,26 +156,6 @@ impl Candidate {
     /// The id of the new intent.
     pub(crate) fn intent(&self) -> IntentId {
         self.submit().intent
-    }
-
-    /// Whether it asks to join an equal intent.
-    pub(crate) fn joins(&self) -> bool {
-        self.submit().joins.is_some()
-    }
-
-    /// Whether it asks to be refused while it has twins.
-    pub(crate) fn refuses_twins(&self) -> bool {
-        self.submit().refuses_twins.is_some()
-    }
-
-    /// Whether it asks to be refused if an equal one has run.
-    pub(crate) fn refuses_repeats(&self) -> bool {
-        self.submit().repeats.is_some()
-    }
-
-    /// Whether it has a context.
-    pub(crate) fn has_context(&self) -> bool {
-        self.context.is_some()
     }
 
     /// Whether it marks its user as verified.
@@ -367,7 +345,7 @@ pub struct SubmitRequest {
     pub context: Option<Value>,
     /// See [`crate::run_name`]. It is no part of the call's identity either.
     pub run: Option<String>,
-    /// See [`Submit::run_start`]. It needs [`types::Feature::Jobs`].
+    /// See [`Submit::run_start`].
     pub run_start: Option<ledger::forms::runs::StartId>,
     /// Joins an equal intent that is still open.
     pub joins: bool,

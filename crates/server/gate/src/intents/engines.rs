@@ -15,8 +15,7 @@ use policy_compiler::{CompiledBounds, Engine};
 use serde_json::Value;
 use types::limits::NAMESPACES_MAX;
 use types::{
-    AgentId, Destination, Digest, Feature, LogIndex, LogTime, NamespaceId, Proposal, StandingId,
-    destination,
+    AgentId, Destination, Digest, LogIndex, LogTime, NamespaceId, Proposal, StandingId, destination,
 };
 
 use crate::errors::GateError;
@@ -37,10 +36,6 @@ pub(crate) struct InForce {
     pub(crate) engine: Arc<Engine>,
     destinations: Option<Destinations>,
     has_freezes: bool,
-    /// Whether the cluster stores the labels of an intent.
-    pub(crate) keeps_labels: bool,
-    /// Whether it stores the address of a submit.
-    pub(crate) keeps_addresses: bool,
     /// The standing approvals of each agent that had not ended when this was read.
     standing: Arc<BTreeMap<AgentId, Vec<StandingCondition>>>,
 }
@@ -85,14 +80,7 @@ impl InForce {
         destinations: Option<u64>,
     ) -> Result<Self, GateError> {
         let destinations = destinations_of(state, namespace, destinations)?;
-        Ok(Self {
-            engine,
-            destinations,
-            has_freezes: false,
-            keeps_labels: false,
-            keeps_addresses: false,
-            standing: Arc::default(),
-        })
+        Ok(Self { engine, destinations, has_freezes: false, standing: Arc::default() })
     }
 
     /// The destination that serves a resource.
@@ -128,8 +116,7 @@ impl InForce {
         metadata: Option<&Value>,
     ) -> Shape {
         let declared = Declared::read(self.engine.set(), proposal, payload);
-        let resource =
-            self.engine.has(Feature::PresentRules).then_some(proposal.destination.as_str());
+        let resource = Some(proposal.destination.as_str());
         declared.narrow(Outline::shape_for_resource(resource, payload, metadata))
     }
 
@@ -292,14 +279,11 @@ fn look_up(
         }
     }
     let version = query::policy_head(state, namespace)?.map_or(0, |head| head.version);
-    let level = query::feature_level(state)?;
-    let engine = match kept.filter(|kept| kept.version() == version && kept.is_at_level(level)) {
+    let engine = match kept.filter(|kept| kept.version() == version) {
         Some(engine) => engine.clone(),
         None => engine_of(state, namespace, version)?,
     };
-    let keeps_labels = Feature::Selection.is_on_at(level);
-    let (keeps_addresses, standing) = (Feature::Origins.is_on_at(level), Arc::new(standing));
-    Ok(InForce { engine, destinations, has_freezes, keeps_labels, keeps_addresses, standing })
+    Ok(InForce { engine, destinations, has_freezes, standing: Arc::new(standing) })
 }
 
 fn engine_of(
@@ -311,7 +295,7 @@ fn engine_of(
         0 => Arc::new(PolicySet::empty()),
         version => state.compiled(namespace, version)?,
     };
-    Ok(Arc::new(Engine::new(set, version).at_level(query::feature_level(state)?)))
+    Ok(Arc::new(Engine::new(set, version)))
 }
 
 fn destinations_of(

@@ -3,19 +3,17 @@
 //! Invariant: every wanted look-up gets an answer, in bounded time and space. What cannot be read
 //! is a failure, for which the rules hold the intent.
 
-use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
 use policy::Facts;
-use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout_at};
 use traces::{Span, SpanKind};
 use types::limits::{
     LOOKUP_ANSWER_BYTES_MAX, LOOKUP_ANSWERS_BYTES_MAX, LOOKUP_CHAIN_MAX, LOOKUPS_MS_MAX,
 };
-use types::{Feature, Incomplete, LookupAnswer, LookupRequest, LookupResult, NamespaceId};
+use types::{LookupAnswer, LookupRequest, LookupResult, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -31,8 +29,6 @@ const FAILURE_CHARS_MAX: usize = 500;
 /// The look-ups of one intent that were read so far.
 pub struct Lookups<'g> {
     gate: &'g Gate,
-    /// The feature level. It can cost a linearizable read, so all look-ups share one answer.
-    level: OnceCell<Result<u32, String>>,
     namespace: NamespaceId,
     in_force: InForce,
     answers: Arc<Vec<LookupAnswer>>,
@@ -66,7 +62,6 @@ impl Gate {
     ) -> Lookups<'_> {
         Lookups {
             gate: self,
-            level: OnceCell::new(),
             namespace,
             in_force: in_force.clone(),
             answers: Arc::new(answers),
@@ -98,16 +93,16 @@ impl Lookups<'_> {
     }
 
     /// Notes in some facts which of their failures may pass. Returns whether that changed them.
-    pub(crate) fn mark_passing_faults(&self, facts: &mut Facts) -> Result<bool, GateError> {
-        let Some(evidence) = &mut facts.evidence else { return Ok(false) };
-        if self.passing_faults.is_empty() || !self.gate.has_feature(Feature::LookupWaits)? {
-            return Ok(false);
+    pub(crate) fn mark_passing_faults(&self, facts: &mut Facts) -> bool {
+        let Some(evidence) = &mut facts.evidence else { return false };
+        if self.passing_faults.is_empty() {
+            return false;
         }
         evidence.passing_faults = (0..)
             .zip(&evidence.answers)
             .filter_map(|(at, one)| self.passing_faults.contains(&one.request).then_some(at))
             .collect();
-        Ok(true)
+        true
     }
 
     /// The answers so far.
@@ -152,33 +147,10 @@ impl Lookups<'_> {
         let Some(reader) = self.gate.lookup_reader.get() else {
             return failed("this node cannot read destinations".into());
         };
-        let reading = timeout_at(self.deadline, async {
-            match self.at_level(request).await {
-                Ok(request) => reader.read(self.namespace, destination, &request, asker).await,
-                Err(why) => LookupRead::PassingFault(why),
-            }
-        });
-        reading.await.unwrap_or_else(|_| {
+        let reading = reader.read(self.namespace, destination, request, asker);
+        timeout_at(self.deadline, reading).await.unwrap_or_else(|_| {
             LookupRead::PassingFault(format!("`{name}` did not answer within {LOOKUPS_MS_MAX} ms"))
         })
-    }
-
-    /// Incomplete answers are accepted until the feature level lets a policy declare them.
-    async fn at_level<'r>(
-        &self,
-        request: &'r LookupRequest,
-    ) -> Result<Cow<'r, LookupRequest>, String> {
-        let level = self.level.get_or_init(|| async {
-            self.gate
-                .level_for(Feature::LookupOptions.level())
-                .await
-                .map_err(|error| error.to_string())
-        });
-        let mut request = Cow::Borrowed(request);
-        if !Feature::LookupOptions.is_on_at(level.await.clone()?) {
-            request.to_mut().options.accepted = Incomplete::ALL.into();
-        }
-        Ok(request)
     }
 }
 

@@ -162,7 +162,7 @@ impl Gate {
             let mut facts = self.pool().run(payload_bytes + lookups.bytes(), extract).await?;
             if !traces::scope(material.trace, lookups.read(material.asker(), facts.wanted())).await
             {
-                lookups.mark_passing_faults(&mut facts)?;
+                lookups.mark_passing_faults(&mut facts);
                 if let Some(agent) = material.asker().agent {
                     let (namespace, proposal) = (material.namespace, &material.proposal);
                     let history = &material.history(facts.policy_version);

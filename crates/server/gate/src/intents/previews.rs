@@ -11,7 +11,7 @@ use ledger::query;
 use payload_views::diff::{needs_row, record_changes};
 use serde_json::{Map, Value};
 use types::codec::encode;
-use types::{Digest, Feature, IntentId, LogIndex, NamespaceId, Operation};
+use types::{Digest, IntentId, LogIndex, NamespaceId, Operation};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -129,7 +129,7 @@ impl Gate {
         self.end_with_facts(namespace, end).await
     }
 
-    /// Ends a reading that a passing fault has stopped. From feature level 18 on it is retried.
+    /// Ends a reading that a passing fault has stopped, so that it is retried.
     ///
     /// # Errors
     /// [`GateError`]: it must be reported again.
@@ -139,7 +139,7 @@ impl Gate {
         reading: Reading,
         why: String,
     ) -> Result<Read, GateError> {
-        let (fault, may_pass) = (Some(why), self.has_feature(Feature::PreviewRetries)?);
+        let (fault, may_pass) = (Some(why), true);
         let end =
             EndReading { reading, rows: None, fault, facts: None, is_invalid: false, may_pass };
         self.end_with_facts(namespace, end).await
@@ -178,8 +178,7 @@ impl Gate {
         reading: Reading,
         why: String,
     ) -> Result<Read, GateError> {
-        let is_invalid = self.has_feature(Feature::SqlEffects)?;
-        let (fault, may_pass) = (Some(why), false);
+        let (fault, is_invalid, may_pass) = (Some(why), true, false);
         let end = EndReading { reading, rows: None, fault, facts: None, is_invalid, may_pass };
         Ok(became(&self.without_key(namespace, Command::EndReading(Box::new(end))).await?.reply))
     }

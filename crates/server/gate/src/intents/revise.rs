@@ -8,14 +8,13 @@ use ledger::forms::{Command, Refusal, Reply, RequestKey};
 use ledger::query;
 use payloads::Payload;
 use types::limits::RECORDS_MAX;
-use types::{Digest, Feature, IntentId};
+use types::{Digest, IntentId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::attempts::Attempts;
 use crate::intents::sameness::by_value;
 use crate::intents::stored::Material;
-use crate::levels::check_feature;
 use crate::people::caller::{Caller, CommandReply};
 use crate::read::Freshness;
 
@@ -38,13 +37,6 @@ pub struct ReviseRequest {
     pub body_bytes: usize,
 }
 
-/// What is known of the payload that is replaced, where the cluster drops estimates with it.
-#[derive(Clone, Copy)]
-struct OldPayload {
-    /// The records that the gate counted in it.
-    records: Option<u64>,
-}
-
 impl Gate {
     /// Replaces the payload of a held intent. If the payload does not fit its schema, the reply
     /// comes with the correction, which the ledger does not keep because it names fields.
@@ -62,23 +54,21 @@ impl Gate {
             let stored = self.read(Freshness::default(), |state, _| {
                 let Some(head) = query::head(state, namespace, id)? else { return Ok(None) };
                 let content = query::content(state, namespace, id, head.revision)?;
-                let is_recorded = query::has_feature(state, Feature::Review)?;
-                let old = is_recorded.then_some(OldPayload { records: content.record_count });
+                let old_records = content.record_count;
                 let mut material =
                     Material::read_open(state, (namespace, self.now()), &head, content)?;
                 material.judged_under = None;
                 material.revisers.push(caller.agent.id);
-                Ok(Some((head.revision, old, material)))
+                Ok(Some((head.revision, old_records, material)))
             });
             let (stored, point) = stored.await?;
-            check_feature(self.feature_level()?, Feature::GuardedCalls, "revising")?;
-            let Some((based_on, old, material)) = stored else {
+            let Some((based_on, old_records, material)) = stored else {
                 let reply = Reply::Refused(Refusal::UnknownIntent { id });
                 return Ok((CommandReply { reply, index: point.index, term: point.term }, None));
             };
             let (own, bytes) = (request.clone(), request.body_bytes);
             let apply = move || {
-                let (material, change, payload) = own.apply(material, old);
+                let (material, change, payload) = own.apply(material, old_records);
                 (by_value(&material.proposal, payload.as_deref()), material, change, payload)
             };
             let (plain, material, change, payload) = self.pool().run(bytes, apply).await?;
@@ -103,22 +93,23 @@ impl Gate {
 
 impl ReviseRequest {
     /// The material with the new payload, what that changes in the proposal, and its bytes.
+    /// `old_records` is the gate's own count in the payload that is replaced.
     fn apply(
         &self,
         mut material: Material,
-        old: Option<OldPayload>,
+        old_records: Option<u64>,
     ) -> (Material, PayloadChange, Option<Vec<u8>>) {
         let bytes = self.payload.canonical_bytes().map(Cow::into_owned);
         let digest = bytes.as_deref().map(Digest::of);
-        let old = old.filter(|_| digest != material.proposal.payload_digest);
+        let is_changed = digest != material.proposal.payload_digest;
         // A count above the gate's own says something that no payload shows, so it still applies.
-        let is_outdated = |claim: &u64| old.is_some_and(|old| old.records >= Some(*claim));
+        let is_outdated = |claim: &u64| is_changed && old_records >= Some(*claim);
         let kept = material.proposal.record_count_claim.filter(|claim| !is_outdated(claim));
         let claim = self.record_count.or(kept);
         let change = PayloadChange {
             kind: self.payload.kind(),
             digest,
-            drops_value: old.map(|_| true),
+            drops_value: is_changed.then_some(true),
             payload_type: self.payload.payload_type(),
             record_count_claim: claim.filter(|count| *count > 0),
         };

@@ -8,7 +8,7 @@ use payloads::Payload;
 use policy::coverage::ROLLBACK_TRIGGER;
 use serde_json::{Map, Value, json};
 use types::limits::EXPIRES_IN_MS_DEFAULT;
-use types::{Feature, IntentId, PayloadKind, Phase, Proposal};
+use types::{IntentId, PayloadKind, Phase, Proposal};
 
 use crate::archive::fetch::{RECALL_TRIES_MAX, overtaken};
 use crate::errors::GateError;
@@ -111,11 +111,9 @@ impl Source {
                 Self::Refused(Refusal::NoRows { id })
             }
             None => {
-                let may_repeat = query::has_feature(state, Feature::Undo)?;
-                let earlier =
-                    query::succeeded_rollback(state, namespace, &head)?.filter(|_| may_repeat);
+                let earlier = query::succeeded_rollback(state, namespace, &head)?;
                 // The ledger does not know that a failed step may have restored all of this write.
-                let last = head.undone_by.filter(|_| may_repeat && !is_retry);
+                let last = head.undone_by.filter(|_| !is_retry);
                 match last.and(erased_rollback(state, namespace, &head)?) {
                     Some(by) => Self::Refused(Refusal::RolledBack { id, by }),
                     None => Self::Records { history, phase, earlier, last },

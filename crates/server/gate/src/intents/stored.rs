@@ -14,8 +14,8 @@ use policy::visibility::Restriction;
 use policy::{Facts, PolicySet};
 use serde_json::Value;
 use types::{
-    AgentId, Feature, IntentId, LogTime, LookupAnswer, NamespaceId, OverwrittenField, PayloadKind,
-    Phase, Proposal, TraceContext,
+    AgentId, IntentId, LogTime, LookupAnswer, NamespaceId, OverwrittenField, PayloadKind, Phase,
+    Proposal, TraceContext,
 };
 
 use crate::errors::GateError;
@@ -90,10 +90,8 @@ impl History {
         proposal: &Proposal,
     ) -> Result<Self, GateError> {
         let original = match proposal.undoes {
-            Some(id) if query::has_feature(state, Feature::RollbackApprovers)? => {
-                query::head(state, namespace, id)?
-            }
-            _ => None,
+            Some(id) => query::head(state, namespace, id)?,
+            None => None,
         };
         let restrictions = original.map(|head| head.approval.rule.restrictions).unwrap_or_default();
         Ok(Self { restrictions, ..Self::default() })
@@ -110,7 +108,7 @@ impl Reading {
         let (number, count) = chunks;
         let first = query::preview_rows(state, namespace, intent, number, 0)?;
         let (affected, overwritten) = (first.affected(), first.overwritten().map(Vec::from));
-        // The preview of a statement has no summary below feature level 17.
+        // A statement's preview that was stored below feature level 17 has no summary.
         let is_irreversible =
             first.summary.map_or(affected.is_some(), |summary| summary.obstacle().is_some());
         let mut rows = first.rows;

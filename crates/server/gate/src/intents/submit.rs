@@ -9,7 +9,7 @@ use ledger::forms::intents::{Approve, Cancel, Reject, ReplayGuard};
 use ledger::forms::{Command, Refusal, Reply, RequestKey};
 use ledger::query;
 use traces::logs::note_intent;
-use types::{Digest, Feature, IntentId, NamespaceId, TraceContext};
+use types::{Digest, IntentId, NamespaceId};
 
 use crate::errors::GateError;
 use crate::fleet::turns;
@@ -53,20 +53,6 @@ pub struct DecideRequest {
     pub freshness: Freshness,
 }
 
-/// The members of a submit that need a feature, each with that feature.
-pub(crate) fn features(
-    candidate: &Candidate,
-) -> impl Iterator<Item = (Feature, &'static str)> + use<> {
-    [
-        candidate.refuses_repeats().then_some((Feature::Repeats, "`repeat_window`")),
-        candidate.has_context().then_some((Feature::Context, "`context`")),
-        candidate.refuses_twins().then_some((Feature::Claim, "`twins`")),
-        candidate.joins().then_some((Feature::GuardedCalls, "`join`")),
-    ]
-    .into_iter()
-    .flatten()
-}
-
 impl Gate {
     /// Submits an intent.
     ///
@@ -98,16 +84,13 @@ impl Gate {
         self.check_daily_quotas(caller, request.request_key.as_ref(), Some(&request.identity))?;
         let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace)?;
         let (id, from, bytes) = (IntentId(self.ids.next()), caller.clone(), request.body_bytes);
-        let trace = self.trace_to_store()?;
+        let trace = traces::current();
         let make =
             move || Box::new(Candidate::new(id, &from, *request, &in_force, trace, now)).encoded();
         let (mut candidate, mut command) = self.pool().run(bytes, make).await?;
         for _ in 0..TRIES_MAX {
             note_intent(candidate.intent());
             candidate.check()?;
-            for (needed, what) in features(&candidate) {
-                self.need_feature(needed, what).await?;
-            }
             if candidate.is_incomplete() {
                 turn.iter_mut().for_each(|turn| turn.leave());
                 // Boxed, so that the futures of submits without look-ups stay small.
@@ -200,12 +183,6 @@ impl Gate {
         self.engines.engine_in_view(state, namespace)
     }
 
-    /// The current trace context, if the cluster can store it with an intent.
-    pub(crate) fn trace_to_store(&self) -> Result<Option<TraceContext>, GateError> {
-        let Some(trace) = traces::current() else { return Ok(None) };
-        Ok(self.has_feature(Feature::Traces)?.then_some(trace))
-    }
-
     /// Reads the look-ups that the rules of a submit want, extracts its facts with them, and finds
     /// the approvers that they name.
     pub(crate) async fn with_lookups(
@@ -225,7 +202,7 @@ impl Gate {
             let again = move || candidate.with_answers(&in_force, &answers).encoded();
             (candidate, command) = self.pool().run(bytes, again).await?;
         }
-        let is_marked = lookups.mark_passing_faults(candidate.proposal_and_facts().1)?;
+        let is_marked = lookups.mark_passing_faults(candidate.proposal_and_facts().1);
         if is_marked || candidate.facts().nominations().next().is_some() {
             let (proposal, facts) = candidate.proposal_and_facts();
             let (history, _) =
@@ -273,7 +250,6 @@ impl Gate {
     ) -> Result<CommandReply, GateError> {
         let acting = caller.acting(request.on_behalf_of.as_deref());
         let who = self.who_acts(acting, Some(intent), request.freshness).await?;
-        let channel = self.stated_channel(request.channel).await?;
         let send = |facts| {
             let command = Command::Approve(Box::new(Approve {
                 intent,
@@ -282,8 +258,8 @@ impl Gate {
                 reason: request.reason.clone(),
                 guard: request.guard.clone(),
                 on_behalf_of: request.on_behalf_of.clone(),
-                who: who.clone(),
-                channel,
+                who: Some(who.clone()),
+                channel: Some(request.channel),
             }));
             self.command(caller, request.request_key, command)
         };
@@ -301,29 +277,10 @@ impl Gate {
         request: DecideRequest,
     ) -> Result<CommandReply, GateError> {
         let (channel, requests_changes) =
-            (self.stated_channel(request.channel).await?, self.requests_changes(&request).await?);
+            (Some(request.channel), request.requests_changes.then_some(true));
         let DecideRequest { digest, reason, guard, request_key, .. } = request;
         let reject = Reject { intent, digest, reason, guard, channel, requests_changes };
         self.command(caller, request_key, Command::Reject(reject)).await
-    }
-
-    /// The channel of a decision for its command, if the cluster records channels.
-    pub(crate) async fn stated_channel(
-        &self,
-        channel: ledger::forms::intents::VoteChannel,
-    ) -> Result<Option<ledger::forms::intents::VoteChannel>, GateError> {
-        Ok(self.supports(Feature::Review).await?.then_some(channel))
-    }
-
-    /// The request for changes for a command; refused if the cluster cannot record it.
-    pub(crate) async fn requests_changes(
-        &self,
-        request: &DecideRequest,
-    ) -> Result<Option<bool>, GateError> {
-        if request.requests_changes {
-            self.need_feature(Feature::Review, "`request_changes`").await?;
-        }
-        Ok(request.requests_changes.then_some(true))
     }
 
     /// Cancels the approval request of a held intent; with `withdraws` the intent itself, also

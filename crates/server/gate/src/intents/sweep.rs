@@ -14,7 +14,7 @@ use ledger::forms::intents::{Announcement, Head, Impasse, WaitingFor};
 use ledger::forms::people::DelegationRow;
 use ledger::query::{self, Ballot, IntentFilter, Read, Roster};
 use tokio::time::Instant;
-use types::{Feature, IntentId, NamespaceId, Phase};
+use types::{IntentId, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -130,7 +130,6 @@ impl View<'_> {
         let (Self { gate, state, progress, namespace, .. }, began) = (self, Instant::now());
         let filter = IntentFilter { phases: &OPEN, before, limit: PAGE_INTENTS, agent: None };
         let listed = query::intents(*state, *namespace, filter)?;
-        let may_announce = query::has_feature(*state, Feature::Announcements)?;
         let mut page = Page { next: listed.next, ..Page::default() };
         for head in &listed.heads {
             let Some(waiting) = gate.waiting_for(*state, *progress, *namespace, head)? else {
@@ -138,7 +137,7 @@ impl View<'_> {
             };
             page.kinds.push(waiting.kind());
             page.named.extend(follows_data(head, &waiting).then(|| head.clone()));
-            if may_announce && head.phase == Phase::Held {
+            if head.phase == Phase::Held {
                 page.announcements.extend(self.announcement(head, &waiting)?);
             }
         }

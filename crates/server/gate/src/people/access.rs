@@ -7,7 +7,7 @@ use ledger::forms::access::{AgentRow, ChangeAccess, Logout, RefusalCause, Refuse
 use ledger::forms::people::{Identity, SaltedReason};
 use ledger::forms::{Command, RequestKey};
 use ledger::query::{self, Read};
-use types::{Digest, Feature, LogTime, NamespaceId};
+use types::{Digest, LogTime, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -32,8 +32,7 @@ pub struct ProviderLogout {
 
 impl Gate {
     /// Records a refused sign-in in each namespace that knows the subject, or else in `default`. A
-    /// person without a role is suspended there, with their API keys. Below feature level 11
-    /// nothing happens.
+    /// person without a role is suspended there, with their API keys.
     ///
     /// # Errors
     /// [`GateError`].
@@ -46,10 +45,6 @@ impl Gate {
         let refusal = RefusedSignIn { identity, name, cause, salt: salt(), key_holders: None };
         let now = self.now();
         let changes = self.before_deciding(|state| {
-            let level = query::feature_level(state)?;
-            if !Feature::Review.is_on_at(level) {
-                return Ok(Vec::new());
-            }
             let known = principals(state, &refusal.identity)?;
             let default = known.is_empty().then_some((NamespaceId::DEFAULT, None));
             let known = known.into_iter().map(|(namespace, row)| (namespace, Some(row)));
@@ -59,7 +54,7 @@ impl Gate {
                     continue;
                 }
                 let mut refusal = refusal.clone();
-                if let Some(person) = person.filter(|_| Feature::LeaverKeys.is_on_at(level)) {
+                if let Some(person) = person {
                     refusal.key_holders = Some(Directory::read(state, namespace)?.keys_of(&person));
                 }
                 changes.push((namespace, ChangeAccess::Refused(refusal)));
@@ -74,7 +69,6 @@ impl Gate {
     /// # Errors
     /// [`GateError`].
     pub async fn log_out(&self, token: &ProviderLogout) -> Result<(), GateError> {
-        self.need_feature(Feature::Review, "back-channel logout").await?;
         let ProviderLogout { issuer, id, expires_at, .. } = token;
         let sid = token.provider_session.as_ref().map(|sid| session_digest(issuer, sid));
         let changes = self.before_deciding(|state| {
@@ -111,7 +105,6 @@ impl Gate {
         reason: String,
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
-        self.need_feature(Feature::Review, "redacting refused sign-ins").await?;
         let change = ChangeAccess::Redact(entries, SaltedReason { text: reason, salt: salt() });
         self.command(caller, request_key, Command::ChangeAccess(Box::new(change))).await
     }

@@ -12,7 +12,7 @@ use ledger::forms::intents::{Approve, Head, Identities, Vote};
 use ledger::forms::people::{DelegationRow, StandingRow};
 use ledger::query::{self, Ballot, Read, Roster, Tally, Viewer};
 use types::limits::READ_WAIT_MS_MAX;
-use types::{AgentId, DelegationId, Feature, IntentId, KeyId, LogTime, NamespaceId, Phase};
+use types::{AgentId, DelegationId, IntentId, KeyId, LogTime, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -292,8 +292,7 @@ impl<'l> Approver<'l> {
 }
 
 impl Gate {
-    /// The other principals of the same person, and whether that person requested the intent;
-    /// `None` while the cluster's feature level does not support it.
+    /// The other principals of the same person, and whether that person requested the intent.
     pub(crate) async fn who(
         &self,
         namespace: NamespaceId,
@@ -302,7 +301,7 @@ impl Gate {
         intent: Option<IntentId>,
     ) -> Result<Option<Identities>, GateError> {
         let acting = Acting { namespace, person, key, delegator: None };
-        self.who_acts(acting, intent, Freshness::default()).await
+        self.who_acts(acting, intent, Freshness::default()).await.map(Some)
     }
 
     /// The same, for a person who may act for a delegator.
@@ -311,14 +310,8 @@ impl Gate {
         acting: Acting,
         intent: Option<IntentId>,
         freshness: Freshness,
-    ) -> Result<Option<Identities>, GateError> {
-        self.before_deciding_at(freshness, |state| {
-            if !query::has_feature(state, Feature::ApproverChecks)? {
-                return Ok(None);
-            }
-            acting.who(state, intent).map(Some)
-        })
-        .await
+    ) -> Result<Identities, GateError> {
+        self.before_deciding_at(freshness, |state| acting.who(state, intent)).await
     }
 
     /// A linearizable read, since this node may not have applied an intent or its requester yet.

@@ -6,7 +6,7 @@ use ledger::forms::{Command, Refusal, Reply};
 use ledger::query;
 use types::codec::encode;
 use types::limits::BODY_BYTES_MAX;
-use types::{AgentId, Digest, Feature, IntentId, NamespaceId};
+use types::{AgentId, Digest, IntentId, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -30,9 +30,8 @@ impl Gate {
         intents: &[(IntentId, Digest)],
         request: DecideRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_feature(Feature::People, "a decision on many intents").await?;
         let (channel, requests_changes) =
-            (self.stated_channel(request.channel).await?, self.requests_changes(&request).await?);
+            (Some(request.channel), request.requests_changes.then_some(true));
         let DecideRequest { reason, on_behalf_of, request_key, freshness, .. } = request;
         let acting = caller.acting(on_behalf_of.as_deref());
         let (same, intents) = self.selected(acting, intents, freshness).await?;
@@ -67,7 +66,6 @@ impl Gate {
         approves: bool,
         request: DecideRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_feature(Feature::People, "a decision in Slack").await?;
         let acting = Acting { namespace, person, key: NO_KEY, delegator: None };
         // A button without a digest matches none.
         let digest = request.digest.unwrap_or(Digest([0; 32]));

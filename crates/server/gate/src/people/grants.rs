@@ -6,7 +6,7 @@ use ledger::forms::people::{
 };
 use ledger::forms::{Command, Reply, RequestKey};
 use ledger::query;
-use types::{AgentId, DelegationId, Digest, Feature, IntentId, LogTime, StandingId};
+use types::{AgentId, DelegationId, Digest, IntentId, LogTime, StandingId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -70,10 +70,6 @@ impl Gate {
         caller: &Caller,
         change: ChangeGroup,
     ) -> Result<CommandReply, GateError> {
-        self.need_feature(Feature::People, "a group").await?;
-        if matches!(&change, ChangeGroup::Set(row) if row.claims_max_age_seconds.is_some()) {
-            self.need_feature(Feature::Review, "a maximum age of group claims").await?;
-        }
         self.command(caller, None, Command::ChangeGroup(Box::new(change))).await
     }
 
@@ -88,15 +84,7 @@ impl Gate {
         StandingTerms { limits, bounds, is_for_run }: StandingTerms,
         request: GrantRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_feature(Feature::People, "a standing approval").await?;
-        if bounds.is_some() {
-            self.need_feature(Feature::Review, "a standing approval with `where` or `total`")
-                .await?;
-        }
-        if is_for_run {
-            self.need_feature(Feature::RunApprovals, "an approval for the rest of a run").await?;
-        }
-        let channel = self.stated_channel(request.channel).await?;
+        let channel = Some(request.channel);
         let mut attempts = Attempts::default();
         loop {
             let (acting, fresh) = (caller.acting(None), Freshness::default());
@@ -164,8 +152,8 @@ impl Gate {
         let like = all.await?.into_iter().find(|row| row.id == id).map(|row| row.like);
         let like = like.ok_or(GateError::NotFound("no such standing approval"))?;
         let who = self.who_acts(caller.acting(None), Some(like), Freshness::LOCAL);
-        let who = who.await?.unwrap_or_default();
-        let channel = self.stated_channel(request.channel).await?;
+        let who = who.await?;
+        let channel = Some(request.channel);
         self.change_standing(caller, ChangeStanding::Approve(id, who, channel), &request).await
     }
 
@@ -188,7 +176,6 @@ impl Gate {
         change: ChangeStanding,
         request: &GrantRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_feature(Feature::People, "a standing approval").await?;
         self.command(caller, request.request_key, Command::ChangeStanding(change.into())).await
     }
 
@@ -203,12 +190,8 @@ impl Gate {
         DelegationTerms { from, to, resources, starts_at, until }: DelegationTerms,
         request: GrantRequest,
     ) -> Result<CommandReply, GateError> {
-        if starts_at.is_some() {
-            self.need_feature(Feature::ArrangedDelegations, "`starts_at`").await?;
-        }
         let mut arrangement = None;
         if let Some(from) = from.filter(|from| *from != caller.agent.id) {
-            self.need_feature(Feature::ArrangedDelegations, "`from`").await?;
             let (namespace, admin) = caller.who();
             let found = self.before_deciding(|state| {
                 controls_delegate(state, namespace, admin, to, self.now())
@@ -248,7 +231,6 @@ impl Gate {
         change: ChangeDelegation,
         request: &GrantRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_feature(Feature::People, "a delegation").await?;
         self.command(caller, request.request_key, Command::ChangeDelegation(change.into())).await
     }
 }

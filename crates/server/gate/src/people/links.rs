@@ -120,7 +120,7 @@ impl Gate {
         let (namespace, person, key) = (link.namespace, link.reviewer, link.credential);
         let acting = Acting { namespace, person, key, delegator: None };
         let who = self.who_acts(acting, Some(link.intent), request.freshness).await?;
-        let requests_changes = self.requests_changes(&request).await?;
+        let requests_changes = request.requests_changes.then_some(true);
         let send = |facts| {
             let command = Command::DecideByLink(Box::new(DecideByLink {
                 token: link.token_hash,
@@ -129,7 +129,7 @@ impl Gate {
                 facts,
                 reason: request.reason.clone(),
                 guard: request.guard.clone(),
-                who: who.clone(),
+                who: Some(who.clone()),
                 requests_changes,
             }));
             self.without_key(link.namespace, command)

@@ -17,7 +17,7 @@ use payload_views::Outline;
 use payloads::Payload;
 use payloads::json::parse;
 use types::limits::PAGE_LOOKS_MAX;
-use types::{Digest, Feature, NamespaceId, Proposal};
+use types::{Digest, NamespaceId, Proposal};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -89,7 +89,7 @@ fn lacks_operations(
     namespace: NamespaceId,
     row: &StandingRow,
 ) -> Result<bool, GateError> {
-    if row.knows_operations || !query::has_feature(state, Feature::Review)? {
+    if row.knows_operations {
         return Ok(false);
     }
     let (content, bytes) = query::content_and_payload(state, namespace, row.like, row.revision)?;

@@ -3,12 +3,11 @@
 use ledger::forms::people::{Identity, KeySession, SignIn};
 use ledger::forms::{Command, Reply};
 use ledger::query;
-use types::{AgentId, Digest, Feature, KeyId, LogTime, NamespaceId, Role};
+use types::{AgentId, Digest, KeyId, LogTime, NamespaceId, Role};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::attempts::TRIES_MAX;
-use crate::levels::check_feature;
 use crate::people::access::session_digest;
 use crate::people::caller::{Caller, CommandReply};
 
@@ -55,7 +54,7 @@ impl Gate {
             issuer, subject, name, owner, role, groups, token_hash, expires_at, ..
         } = session;
         let NewSession { has_address, issued_at, is_bearer, .. } = session;
-        let sid = session.provider_session.map(|sid| session_digest(&issuer, &sid));
+        let provider_session = session.provider_session.map(|sid| session_digest(&issuer, &sid));
         let identity =
             Identity { issuer, subject, groups, has_address, issued_at, ..Identity::default() };
         let namespace = self.before_deciding(|state| {
@@ -70,11 +69,6 @@ impl Gate {
             }
         });
         let namespace = namespace.await?;
-        let level = self.feature_level()?;
-        check_feature(level, Feature::People, "signing in at an identity provider")?;
-        let is_known = Feature::Review.is_on_at(level);
-        let (provider_session, is_bearer) =
-            (sid.filter(|_| is_known), is_known.then_some(is_bearer));
         for _ in 0..TRIES_MAX {
             let (agent, key) = (AgentId(self.ids.next()), KeyId(self.ids.next()));
             let (identity, name, owner) = (identity.clone(), name.clone(), owner.clone());
@@ -88,7 +82,7 @@ impl Gate {
                 token_hash,
                 expires_at,
                 provider_session,
-                is_bearer,
+                is_bearer: Some(is_bearer),
             };
             let answer = self.without_key(namespace, Command::SignIn(Box::new(command))).await?;
             if answer.reply != Reply::IdTaken {
@@ -103,16 +97,7 @@ impl Gate {
     /// # Errors
     /// [`GateError`]; refusals are answers.
     pub async fn sign_out(&self, caller: &Caller) -> Result<CommandReply, GateError> {
-        self.need_feature(Feature::People, "signing out").await?;
         self.command(caller, None, Command::SignOut).await
-    }
-
-    /// Refuses sessions for API keys while a node could not record their end.
-    ///
-    /// # Errors
-    /// [`GateError`].
-    pub fn check_key_sessions(&self) -> Result<(), GateError> {
-        check_feature(self.feature_level()?, Feature::KeySessions, "a session for an API key")
     }
 
     /// Whether a session of an API key has expired, or this node knows of its sign-out.

@@ -1,6 +1,6 @@
 //! What an entry of a rollback's `records` says beyond its values.
 //!
-//! Hints are a member of `before`, so neither rules nor older nodes take them for a written field.
+//! Hints are a member of `before`, so rules do not take them for a written field.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -11,7 +11,7 @@ use ledger::forms::intents::Head;
 use ledger::query::{self, Direction, Read};
 use payload_views::diff::operation;
 use serde_json::{Value, json};
-use types::{Connector, Feature, IntentId, NamespaceId, Operation, Phase};
+use types::{Connector, IntentId, NamespaceId, Operation, Phase};
 
 use super::account::{id_text, records};
 use super::hints::Hints;
@@ -59,8 +59,7 @@ impl LaterWrites {
         namespace: NamespaceId,
         each: &mut Visitor<'_>,
     ) -> Result<bool, GateError> {
-        // An older leader would ignore the result.
-        if self.ids.is_empty() || !query::has_feature(state, Feature::WriteEffects)? {
+        if self.ids.is_empty() {
             return Ok(true);
         }
         let resources = self.related_resources(state, namespace)?;

@@ -17,7 +17,7 @@ use policy::{
     Applies, ApprovalRule, Context, Facts, LedgerView, OpenWindow, PolicySet, Rule, RuleKind,
     ScopeRef,
 };
-use types::{Digest, Feature, IntentId, LogTime, NamespaceId, Reason};
+use types::{Digest, IntentId, LogTime, NamespaceId, Reason};
 
 use crate::errors::GateError;
 use crate::intents::engines::InForce;
@@ -43,9 +43,7 @@ pub(super) fn evaluate(
 ) -> Result<(), GateError> {
     let (namespace, set) = (starter.namespace, in_force.engine.set());
     let scopes: BTreeSet<_> = row.targets.iter().flat_map(|target| target.scopes(set)).collect();
-    if !query::has_feature(state, Feature::NamedApprovers)?
-        || !scopes.iter().any(|scope| depends_on_intents(set, *scope))
-    {
+    if !scopes.iter().any(|scope| depends_on_intents(set, *scope)) {
         return Ok(());
     }
     let excludes_starter = row.strictest_rule(set, ApprovalRule::default()).excludes_revisers;
@@ -80,11 +78,9 @@ pub(super) fn evaluate(
         evaluated.extend(own.filter(|id| !holding.contains(id)));
     }
     row.evaluated = Vec::from_iter(evaluated);
-    if query::has_feature(state, Feature::FollowedApprovers)? {
-        let hidden = ApprovalRule { restrictions: history.restrictions, ..Default::default() };
-        let others = row.strictest_rule(set, hidden);
-        candidates.complete_undo(state, starter.agent.id, &row.targets, &others, &mut required)?;
-    }
+    let hidden = ApprovalRule { restrictions: history.restrictions, ..Default::default() };
+    let others = row.strictest_rule(set, hidden);
+    candidates.complete_undo(state, starter.agent.id, &row.targets, &others, &mut required)?;
     let mut named = ApprovalRule::default();
     required.iter().for_each(|one| named.add(1, &one.rule.needs(one.nominations)));
     row.approvers = named.all_of;

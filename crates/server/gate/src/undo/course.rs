@@ -86,7 +86,7 @@ impl Course {
     }
 
     /// What follows once the rollbacks below the number `next` have been read.
-    pub(super) fn next(&mut self, next: u64, may_repeat: bool) -> Next {
+    pub(super) fn next(&mut self, next: u64) -> Next {
         let count = self.plan.steps.len() as u64;
         if next < count {
             let index = self.index(next);
@@ -94,7 +94,7 @@ impl Course {
             let only = all.map(|all| self.free(index, all.collect()));
             return Next::Step { number: next, index, only };
         }
-        if !self.has_tables || !may_repeat {
+        if !self.has_tables {
             return Next::End(None);
         }
         for number in next..(next + count).min(count * PASSES_MAX) {

@@ -13,7 +13,7 @@ use ledger::forms::undo::{AdvanceUndo, UndoAction, UndoRow};
 use ledger::forms::{Command, Refusal, Reply};
 use ledger::query::{self, Read};
 use tokio::time::Instant;
-use types::{Feature, IntentId, NamespaceId, Phase};
+use types::{IntentId, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -172,7 +172,7 @@ impl Gate {
             Next::End((number > course.plan.steps.len() as u64 && !is_stopped).then_some(false))
         } else {
             self.look(|state, _| course.catch_up(state, namespace, id, number))?;
-            course.next(number, self.has_feature(Feature::UndoPasses)?)
+            course.next(number)
         };
         let action = match next {
             Next::End(verdict) => verdict.map_or(UndoAction::Finish, UndoAction::Conclude),

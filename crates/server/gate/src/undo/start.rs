@@ -13,7 +13,7 @@ use policy::coverage::UNDO_RESOURCE;
 use serde_json::{Map, Value, json};
 use types::codec::encode;
 use types::limits::BODY_BYTES_MAX;
-use types::{Digest, Feature, IntentId, Operation};
+use types::{Digest, IntentId, Operation};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -35,8 +35,6 @@ const EXPIRES_IN_MS: u64 = 24 * 60 * 60 * 1_000;
 const NOT_ALL_LATER_WRITES: &str = "Too many writes have followed to check them all. If one of the \
     older ones has set a value again, the undo does not notice.";
 
-const OLDER_LEADER: &str = "If a node of an older release leads, this undo deletes added rows \
-    even if they are the last copy of others. To rule that out, upgrade all nodes first.";
 const COPIES_GIVEN_UP: &str = "This undo deletes added rows that may be the last copy of a record \
     that is left out. Save them first if you still need that record.";
 
@@ -98,14 +96,12 @@ impl Gate {
     /// Plans the steps of an undo. It changes nothing.
     ///
     /// # Errors
-    /// [`GateError`], also if the cluster's feature level is too low.
+    /// [`GateError`].
     pub async fn plan_undo(
         self: &Arc<Self>,
         caller: &Caller,
         mut draft: Draft,
     ) -> Result<PlannedUndo, GateError> {
-        self.need_feature(Feature::Undo, "an undo").await?;
-        let has_passes = self.has_feature(Feature::UndoPasses)?;
         let history = std::mem::take(&mut draft.history);
         let (history, is_checked) = self.with_later_writes(caller, history).await?;
         let (mut changes, lossy) = self.ordered_changes(caller.namespace, history).await?;
@@ -118,7 +114,6 @@ impl Gate {
             let Excepted { left_out, unmatched, given_up } = leave_out(&mut changes, &draft.except);
             let warnings = [
                 (!is_checked, NOT_ALL_LATER_WRITES),
-                (!has_passes && deletes_up_to(&changes, Some(usize::MAX)), OLDER_LEADER),
                 (deletes_up_to(&changes, given_up), COPIES_GIVEN_UP),
             ];
             let warnings = warnings.into_iter().filter(|it| it.0).map(|it| it.1.to_owned());

@@ -13,6 +13,7 @@ mod audit;
 mod execution;
 mod intents;
 mod lookup_answers;
+mod old_rows;
 mod people;
 mod server;
 mod statistics;

@@ -3,8 +3,8 @@
 //! <https://docs.slack.dev/reference/methods/chat.update>).
 //!
 //! Invariant: the buttons of a message never change. Another digest gets a message of its own, so
-//! that nobody approves what replaced the text that they have read. From feature level 11 on,
-//! a message has Approve only if it shows the values that matter.
+//! that nobody approves what replaced the text that they have read. A message has Approve only if
+//! it shows the values that matter.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -99,21 +99,20 @@ fn mentions(app: &SlackApp, dispatch: &Dispatch, others: &[Dispatch]) -> Option<
 
 /// A message that asks for a decision on one intent.
 fn with_buttons(mut message: Message, channel: &str, dispatch: &Dispatch) -> Value {
-    let approval = if dispatch.intent.has_no_approver() {
-        None
+    let offers_approval = if dispatch.intent.has_no_approver() {
+        false
     } else if dispatch.values.as_ref().is_some_and(|values| values.was_rejected) {
         message.lines.push("To approve it all the same, open it and confirm that.".into());
-        None
+        false
     } else if message.values.as_ref().is_some_and(|values| values.is_complete) {
-        Some(WITH_VALUES)
-    } else if dispatch.approval_needs_values {
-        message.lines.push("To approve it, open it and check its values.".into());
-        None
+        true
     } else {
-        Some("")
+        message.lines.push("To approve it, open it and check its values.".into());
+        false
     };
     let has_warning = message.values.as_ref().is_some_and(|values| values.has_warning);
-    let mut body = payload(&message, Some(buttons(channel, dispatch, approval, has_warning)));
+    let mut body =
+        payload(&message, Some(buttons(channel, dispatch, offers_approval, has_warning)));
     let context = body["blocks"].as_array_mut().and_then(|blocks| blocks.last_mut());
     if let Some(elements) = context.and_then(|block| block["elements"].as_array_mut()) {
         elements.push(expiry(dispatch.intent.expires_at));
@@ -129,10 +128,10 @@ fn expiry(at: LogTime) -> Value {
     json!({ "type": "mrkdwn", "text": text, "verbatim": true })
 }
 
-/// Reject, and Approve if `approval` has the end of its value. Each asks a question first, whose
+/// Reject, and Approve if that is offered. Each asks a question first, whose
 /// text has at most 300 characters
 /// (<https://docs.slack.dev/reference/block-kit/composition-objects/confirmation-dialog-object>).
-fn buttons(channel: &str, dispatch: &Dispatch, approval: Option<&str>, has_warning: bool) -> Value {
+fn buttons(channel: &str, dispatch: &Dispatch, offers_approval: bool, has_warning: bool) -> Value {
     let (id, intent) = (dispatch.row.intent, &dispatch.intent);
     let what = Style::Slack.words(&dispatch.destination, SHORT_NAME_CHARS_MAX);
     let value = format!("{channel} {id} {}", intent.digest);
@@ -153,9 +152,9 @@ fn buttons(channel: &str, dispatch: &Dispatch, approval: Option<&str>, has_warni
         })
     };
     let effect = warning(intent).unwrap_or_else(|| "An approval cannot be taken back".into());
-    let approve = approval.map(|end| {
+    let approve = offers_approval.then(|| {
         let mut approve = button(APPROVE, "Approve", "primary", &effect);
-        approve["value"] = format!("{value}{end}").into();
+        approve["value"] = format!("{value}{WITH_VALUES}").into();
         // A button that loses data or sends something broken does not invite a click.
         let is_risky = has_warning || warning(intent).is_some();
         if let Some(members) = approve.as_object_mut().filter(|_| is_risky) {
@@ -225,20 +224,16 @@ mod tests {
 
     #[test]
     fn the_question_before_an_approval_says_what_would_be_lost() {
-        let buttons = buttons("ops", &losing(705, 0), Some(WITH_VALUES), false);
+        let buttons = buttons("ops", &losing(705, 0), true, false);
         let question = buttons["elements"][0]["confirm"]["text"]["text"].as_str().unwrap();
         assert!(question.ends_with("705 fields would be cleared"), "{question}");
     }
 
     #[test]
-    fn approve_without_values_is_offered_only_below_feature_level_11() {
-        for (approval_needs_values, expected) in [(true, REJECT), (false, APPROVE)] {
-            let held = Dispatch { approval_needs_values, ..losing(0, 0) };
-            let body = with_buttons(Message::of(&held, &[], None, Style::Slack), "ops", &held);
-            let first = &body["blocks"][1]["elements"][0];
-            assert_eq!(first["action_id"], expected);
-            assert!(!first["value"].as_str().unwrap().ends_with(WITH_VALUES));
-        }
+    fn approve_is_not_offered_without_values() {
+        let held = losing(0, 0);
+        let body = with_buttons(Message::of(&held, &[], None, Style::Slack), "ops", &held);
+        assert_eq!(body["blocks"][1]["elements"][0]["action_id"], REJECT);
     }
 
     #[test]
@@ -256,9 +251,7 @@ mod tests {
             PostedMessage { conversation: "C1".into(), ts: "1.2".into(), digest: Digest::of(b"") };
         for notice in Notice::ALL {
             let dispatch = longest(notice, "&");
-            for button in
-                buttons("ops", &dispatch, Some(WITH_VALUES), false)["elements"].as_array().unwrap()
-            {
+            for button in buttons("ops", &dispatch, true, false)["elements"].as_array().unwrap() {
                 assert!(length(&button["confirm"]["text"]) <= 300, "{button}");
             }
             assert!(length(&update(&dispatch, &posted, None)["blocks"][0]["text"]) <= 3_000);

@@ -214,8 +214,8 @@ impl Filter {
         Ok(self.events.iter().flat_map(|event| event.kinds).map(|kind| Term::kind(kind)).collect())
     }
 
-    /// The text to which a cursor is bound. For the filters that older builds know, it is the text
-    /// that they use, so that a query can continue at any node during an upgrade.
+    /// The text to which a cursor is bound. A new filter adds to it only where it is used, so that
+    /// a query can continue at any node during an upgrade.
     pub(crate) fn fingerprint(&self, period: &str) -> String {
         let Self { terms, intent, events, records_min, origin, selection } = self;
         let mut text = format!("({terms:?}, {intent:?}, {period})");

@@ -4,7 +4,7 @@
 //! missed or repeated, however many are recorded meanwhile.
 
 use ledger::query::{self, Direction, Read};
-use types::{Digest, Feature, LogIndex, LogTime};
+use types::{Digest, LogIndex, LogTime};
 
 use crate::access::reader::Reader;
 use crate::audit::filter::{Matches, RequestedFilter};
@@ -121,10 +121,8 @@ impl Question {
         }
         let found = filter.search(state, reader, from..to, self.order, limit)?;
         let cursor = match found.next {
-            Some(last) if query::has_feature(state, Feature::IndexedCursors)? => {
-                Some(format!("{size}.{last}.{own}.{}", leaf_index(state, size - 1)?.0))
-            }
-            next => next.map(|last| format!("{size}.{last}.{own}")),
+            Some(last) => Some(format!("{size}.{last}.{own}.{}", leaf_index(state, size - 1)?.0)),
+            None => None,
         };
         Ok(Page { found, size, cursor })
     }

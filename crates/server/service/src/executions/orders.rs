@@ -21,7 +21,7 @@ use crate::access::principal::{Principal, execution_id, unauthorized, unknown_or
 use crate::approvals::evidence::{EvidenceKey, evidence};
 use crate::compat::spellings::respell_by;
 use crate::executions::runs::header_start;
-use crate::executions::target_key::{if_supported, read_repeat_within_ms, read_target_key};
+use crate::executions::target_key::{read_repeat_within_ms, read_target_key};
 use crate::executions::work::{Work, order_view, read_lease};
 use crate::intents::read::intent_id;
 use crate::intents::submit::{header_run, read_repeats};
@@ -74,10 +74,10 @@ async fn execute(call: Authed, Json(body, _): Json<ExecuteRequest>) -> Answered<
     fields.nothing_else(&IGNORED_IN_EXECUTIONS)?;
     let starter = Starter {
         run: header_run(&call.headers),
-        repeats: read_repeats(&call).await?,
-        run_start: header_start(&call).await?,
-        target_key: if_supported(&call.app, read_target_key(&call.headers)?)?,
-        repeat_within_ms: if_supported(&call.app, read_repeat_within_ms(&call.headers)?)?,
+        repeats: read_repeats(&call)?,
+        run_start: header_start(&call)?,
+        target_key: read_target_key(&call.headers)?,
+        repeat_within_ms: read_repeat_within_ms(&call.headers)?,
     };
     let issued = call
         .app
@@ -248,7 +248,7 @@ fn read_report(execution: ExecutionId, body: Value) -> Result<ReportRequest, Pro
     Ok(ReportRequest { execution, succeeded, effect, result, executed_at, doubt, states })
 }
 
-/// An `undo` of another form is ignored, like the unknown field that it is to older gates.
+/// An `undo` of another form is ignored, because a refused report would leave the write in doubt.
 fn read_states(fields: &mut Fields) -> Result<Option<Box<KeptStates>>, Problem> {
     let field = field!(api::ReportRequest, undo);
     let sent = fields.value(field).unwrap_or_default();

@@ -6,7 +6,7 @@ use api::{RunRequest, field};
 use ledger::forms::Reply;
 use ledger::forms::runs::{RunAction, RunRow, StartId};
 use ledger::query;
-use types::{AgentId, Feature, LogTime, Role};
+use types::{AgentId, LogTime, Role};
 
 use crate::access::permission::Permission;
 use crate::operation::{Operation, READ, get, post};
@@ -35,17 +35,14 @@ pub(crate) fn operations() -> Vec<Operation> {
     ]
 }
 
-/// The start in the header `Gate-Run-Start`. Older nodes ignore that header, so it has no effect
-/// until all nodes are upgraded.
-pub(crate) async fn header_start(call: &Authed) -> Result<Option<StartId>, Problem> {
+/// The start in the header `Gate-Run-Start`.
+pub(crate) fn header_start(call: &Authed) -> Result<Option<StartId>, Problem> {
     let Some(sent) = call.headers.get("gate-run-start") else { return Ok(None) };
     let start = sent.to_str().ok().and_then(parse_start);
-    let start = start.ok_or_else(|| Problem::field("Gate-Run-Start", EXPECTED_START))?;
-    Ok(call.app.gate.supports(Feature::Jobs).await?.then_some(start))
+    start.ok_or_else(|| Problem::field("Gate-Run-Start", EXPECTED_START)).map(Some)
 }
 
 async fn read(call: Authed) -> Answered<api::Run> {
-    call.app.gate.need_feature(Feature::Jobs, "reading the starts of a run").await?;
     let name = run_name(&call)?;
     call.answer(|state, reader, _| {
         let row = query::run(state, reader.namespace, reader.id, &name)?;

@@ -1,7 +1,6 @@
 //! The headers with which a submit claims its intent, and the order in its answer.
 //!
-//! They are headers so that older gates ignore them, and so that they are no part of the request
-//! that an `Idempotency-Key` is bound to.
+//! They are headers so that they are no part of the request that an `Idempotency-Key` is bound to.
 
 use std::ops::RangeInclusive;
 
@@ -12,7 +11,7 @@ use ledger::forms::execution::SubmitClaim;
 use types::{Digest, NamespaceId};
 
 use crate::approvals::evidence::{EvidenceKey, evidence};
-use crate::executions::target_key::{if_supported, read_target_key};
+use crate::executions::target_key::read_target_key;
 use crate::executions::work::{LEASE_EXPECTED, Work, order_view};
 use crate::request::call::only_one;
 use crate::request::spans::lease_ms;
@@ -59,13 +58,10 @@ impl ClaimHeaders {
     }
 
     /// The claim for the command, if one was asked for and the cluster can make it.
-    pub(crate) fn claim(&self, app: &App) -> Result<Option<Box<SubmitClaim>>, Problem> {
-        let Some(nonce) = self.nonce else { return Ok(None) };
-        let mut claim = app.gate.new_submit_claim(nonce, self.lease_ms)?;
-        if let Some(claim) = &mut claim {
-            claim.target_key = if_supported(app, self.target_key.clone())?;
-        }
-        Ok(claim)
+    pub(crate) fn claim(&self, app: &App) -> Option<Box<SubmitClaim>> {
+        let mut claim = app.gate.new_submit_claim(self.nonce?, self.lease_ms)?;
+        claim.target_key.clone_from(&self.target_key);
+        Some(claim)
     }
 
     /// The order for the answer of a submit, if this caller has claimed the intent.

@@ -1,14 +1,10 @@
 //! The headers with which a caller makes its write repeatable, and later asks to repeat it.
-//!
-//! They are headers so that older gates ignore them. The write then stays in doubt.
 
 use http::{HeaderMap, HeaderName};
-use types::Feature;
 use yaml_reader::duration::parse_ms;
 
 use crate::request::call::only_one;
 use crate::response::problem::Problem;
-use crate::state::App;
 
 const TARGET_KEY: HeaderName = HeaderName::from_static("gate-target-key");
 const REPEAT_WITHIN: HeaderName = HeaderName::from_static("gate-repeat-within");
@@ -27,9 +23,4 @@ pub(crate) fn read_repeat_within_ms(headers: &HeaderMap) -> Result<Option<u64>, 
     let Some(value) = only_one(headers, &REPEAT_WITHIN)? else { return Ok(None) };
     let expected = || Problem::field("Gate-Repeat-Within", "expected a duration such as 23h");
     value.to_str().ok().and_then(parse_ms).ok_or_else(expected).map(Some)
-}
-
-/// The value of such a header, unless the cluster's feature level is too low for it.
-pub(crate) fn if_supported<T>(app: &App, value: Option<T>) -> Result<Option<T>, Problem> {
-    Ok(if value.is_some() && app.gate.has_feature(Feature::TargetKeys)? { value } else { None })
 }

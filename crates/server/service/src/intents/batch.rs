@@ -10,18 +10,15 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use cluster_log::Consistency;
 use futures::stream;
-use gate::{Caller, Charge, ErrorCode, Freshness, Gate, NotJudged, Piece, SubmitRequest};
+use gate::{Caller, Charge, Gate, NotJudged, Piece, SubmitRequest};
 use http::StatusCode;
-use ledger::forms::{Refusal, Reply};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use types::limits::{INLINE_BYTES_MAX, INTENT_BATCH_LINES_MAX, INTENT_PIECE_LINES_MAX};
 
-use crate::intents::former_numbers::FormerNumbers;
-use crate::intents::submit::{SUBMIT, Spelling, header_run, keeps_context, read_named, warning};
+use crate::intents::submit::{SUBMIT, Spelling, header_run, read_named, warning};
 use crate::intents::submitted::AnswerForm;
 use crate::intents::told::told;
 use crate::operation::content::Lines;
@@ -30,7 +27,7 @@ use crate::request::admission::charge;
 use crate::request::attempt::{Attempt, is_refusal};
 use crate::request::body::{JsonBody, malformed, plain};
 use crate::request::call::Authed;
-use crate::request::submit_keys::KeySettings;
+use crate::request::submit_keys::{INTENTS_ROUTE, KeySettings};
 use crate::request::{LOG_TARGET, trace};
 use crate::response::answer::{Answer, AnswerBody, Answered, append_json};
 use crate::response::damage;
@@ -41,13 +38,10 @@ pub(crate) fn operations() -> Vec<Operation> {
         post("submitBatch", "/v1/intents/batch", SUBMIT, batch)
             .summary("Submit up to 1,000 intents as NDJSON")
             .or::<Lines<api::MinimalLine>>(200)
+            // `qgate` 0.3.0 sends `former_key`, which has no effect.
             .query(&["key_lifetime", "former_key"]),
     ]
 }
-
-const CHANGED_BATCH: &str = "a line was changed or removed since this batch was sent with keys by \
-    line number, so this line may have been submitted before; nothing was done. Repeat the batch \
-    unchanged, and send only new lines under a new key";
 
 type Judged = gate::Judged<Problem>;
 
@@ -71,19 +65,16 @@ async fn batch(
         let message = "not supported for a batch; give each item a `request_key`";
         return Err(Problem::field("Idempotency-Key", message));
     }
-    let keys = Arc::new(KeySettings::read_batch(&call).await?);
+    let keys = Arc::new(KeySettings::read_query(&call, INTENTS_ROUTE)?);
     let (length, form) = (bytes.len(), AnswerForm::preferred(&call.headers));
     let together = app.gate.turns().piece_lines(call.caller.who());
     let pieces = app.gate.pool().run(length, move || cut(&bytes, together)).await??;
     let lines: usize = pieces.iter().map(|piece| piece.items).sum();
     call.counts_as(lines)?;
     charge(&app, &call.caller, Charge::Lines(lines as u64 - 1)).await?;
-    let former = Arc::new(former_numbers(&call, &keys, &pieces).await?);
-    let is_changed = former.refuses_new_lines();
     // Buffers answers for slow readers, so that they hold no other resources.
     let (out, judged) = mpsc::channel(lines);
     let (caller, gate) = (call.caller.clone(), app.gate.clone());
-    let keeps_context = keeps_context(&gate).await?;
     let attempt = call.attempt.clone();
     let mut task = JoinSet::new();
     let warnings = Warnings::default();
@@ -93,7 +84,7 @@ async fn batch(
     let work = async move {
         let run = header_run(&call.headers);
         let read = move |lines| {
-            let mut requests = read(&keys, &former, &lines, keeps_context, &noted);
+            let mut requests = read(&keys, &lines, &noted);
             for request in requests.iter_mut().flatten().filter(|one| one.run.is_none()) {
                 request.run.clone_from(&run);
             }
@@ -106,19 +97,8 @@ async fn batch(
     };
     task.spawn(attempt.scope(work));
     let (buffer, next) = (VecDeque::new(), 1);
-    let answers = Answers {
-        gate,
-        caller,
-        judged,
-        buffer,
-        next,
-        lines,
-        task,
-        form,
-        warnings,
-        attempt,
-        is_changed,
-    };
+    let answers =
+        Answers { gate, caller, judged, buffer, next, lines, task, form, warnings, attempt };
     let pages = Box::pin(stream::unfold(answers, Answers::step));
     Ok(Answer::with_body(StatusCode::OK, AnswerBody::Lines(pages)))
 }
@@ -187,33 +167,10 @@ impl Chunk {
     }
 }
 
-/// Finds the lines that an earlier release of `qgate` has sent, through whichever node.
-async fn former_numbers(
-    call: &Authed,
-    keys: &Arc<KeySettings>,
-    pieces: &[Piece<Chunk>],
-) -> Result<FormerNumbers, Problem> {
-    if !keys.has_former_key() {
-        return Ok(FormerNumbers::default());
-    }
-    call.read_point(Freshness { consistency: Consistency::Linearizable, ..Freshness::LOCAL })
-        .await?;
-    let (gate, namespace) = (call.app.gate.clone(), call.caller.namespace);
-    let (keys, pieces) = (keys.clone(), pieces.to_vec());
-    let find = move || {
-        let lines = pieces.iter().flat_map(|piece| piece.content.lines());
-        let lines = lines.map(|(line, number)| parse_line(line, number).ok());
-        FormerNumbers::find(&gate, namespace, &keys, lines)
-    };
-    Ok(call.app.gate.pool().run(usize::MAX, find).await??)
-}
-
 /// Reads the lines of a piece, each as if it were the body of a request.
 fn read(
     keys: &KeySettings,
-    former: &FormerNumbers,
     lines: &Chunk,
-    keeps_context: bool,
     noted: &Warnings,
 ) -> Vec<Result<SubmitRequest, Problem>> {
     let read_line = |(line, number): (&[u8], usize)| {
@@ -221,7 +178,7 @@ fn read(
         if let Some(warning) = warning(&body.value) {
             noted.lock().insert(number, warning);
         }
-        read_named(keys, former.of_line(number), body, Spelling::Intents, keeps_context)
+        read_named(keys, body, Spelling::Intents)
     };
     lines.lines().map(read_line).collect()
 }
@@ -255,8 +212,6 @@ struct Answers {
     form: AnswerForm,
     warnings: Warnings,
     attempt: Attempt,
-    /// See [`FormerNumbers::refuses_new_lines`].
-    is_changed: bool,
 }
 
 impl Answers {
@@ -300,14 +255,6 @@ impl Answers {
         {
             let warning = self.warnings.lock().remove(&self.next);
             let printed = match judged {
-                // The usual advice to use a new key would write the whole batch again.
-                Ok(answer)
-                    if self.is_changed
-                        && answer.reply == Reply::Refused(Refusal::RequestKeyReused) =>
-                {
-                    let problem = Problem::new(ErrorCode::IdempotencyKeyReused, CHANGED_BATCH);
-                    Err(problem.committed(&answer))
-                }
                 Ok(answer) => told(&self.gate, &self.caller, &answer, self.form)
                     .map(|outcome| outcome.with_warning(warning).append_line(&answer, &mut text)),
                 Err(NotJudged::Unread(problem)) => Err(problem),

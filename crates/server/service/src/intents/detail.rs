@@ -64,7 +64,7 @@ pub(crate) struct Rows {
     pub(crate) approval: Option<api::ApprovalProgress>,
     /// Why the caller's approval would not be accepted; `None` if it would.
     pub(crate) why_not: Option<String>,
-    /// Whether the cluster's feature level has requests for changes.
+    /// Whether it is held, and the caller's role may ask for changes.
     pub(crate) may_request_changes: bool,
     /// Whether only its payload can still rule out a standing approval like it.
     pub(crate) may_be_coverable: bool,

@@ -1,7 +1,6 @@
 //! `Gate-Wait`: a submit waits while the gate carries its intent out, and answers with the outcome.
 //!
-//! It is a header so that older gates ignore it, and so that it is no part of the request that an
-//! `Idempotency-Key` is bound to.
+//! It is a header so that it is no part of the request that an `Idempotency-Key` is bound to.
 //! Invariant: the outcome is read after the submit's own entry, so it is linearizable without
 //! another round to the majority. It shows only what reading the intent and its order would show.
 

@@ -10,7 +10,6 @@ pub(crate) mod diff;
 mod ended;
 pub(crate) mod equals;
 pub(crate) mod feed;
-mod former_numbers;
 pub(crate) mod grounds;
 pub(crate) mod listing;
 pub(crate) mod offline;

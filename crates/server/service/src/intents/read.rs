@@ -11,7 +11,7 @@ use ledger::forms::intents::Head;
 use ledger::query::{self, Holdup, Read};
 use tokio::time::Instant;
 use types::limits::PAGE_ROWS_MAX;
-use types::{Connector, Destination, Feature, IntentId, NamespaceId, Phase, Role};
+use types::{Connector, Destination, IntentId, NamespaceId, Phase, Role};
 
 use crate::access::permission::Permission;
 use crate::admin::setting_view::carried_out_by;
@@ -200,9 +200,7 @@ pub(super) async fn read_rows(
             grounds: grounds.transpose()?,
             approval,
             why_not,
-            may_request_changes: head.phase == Phase::Held
-                && reader.role.may_decide()
-                && query::has_feature(state, Feature::Review)?,
+            may_request_changes: head.phase == Phase::Held && reader.role.may_decide(),
             may_be_coverable: is_sample && kind.needs_people().is_none(),
             may_be_run_coverable: is_sample && kind.needs_people_in_run().is_none(),
             decider,

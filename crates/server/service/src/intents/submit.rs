@@ -5,7 +5,7 @@
 use api::legacy::aliases::{DESTINATION, EXPIRES_IN, OF_INTENTS, OF_SUBMITS, RECORD_COUNT, RUN_ID};
 use api::{Field, IntentFields, field};
 use bytes::Bytes;
-use gate::{Gate, SubmitRequest};
+use gate::SubmitRequest;
 use http::HeaderMap;
 use ledger::forms::Reply;
 use payloads::Payload;
@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use types::limits::{
     CONTEXT_BYTES_MAX, EXPIRES_IN_MS_DEFAULT, METADATA_BYTES_MAX, RECORD_COUNT_CLAIM_MAX,
 };
-use types::{Feature, PayloadKind, Phase, Proposal, Role};
+use types::{PayloadKind, Phase, Proposal, Role};
 
 use crate::access::permission::Permission;
 use crate::audit::proofs::proof_of;
@@ -106,8 +106,8 @@ async fn submit(
     let (mut request, extras) = read_request(call, body, spelling).await?;
     span.set(traces::RESOURCE, || request.proposal.destination.clone());
     request.run = request.run.take().or_else(|| header_run(&call.headers));
-    request.run_start = header_start(call).await?;
-    request.claim = headers.claim(&call.app)?;
+    request.run_start = header_start(call)?;
+    request.claim = headers.claim(&call.app);
     let claimed_resource = headers.asks_for_claim().then(|| request.proposal.destination.clone());
     let answer = match call.app.gate.submit_in_turn(&call.caller, request, Some(&mut turn)).await {
         Ok(answer) => answer,
@@ -165,24 +165,22 @@ async fn read_request(
         Some("refuse") => true,
         Some(_) => return Err(Problem::field("twins", "expected refuse")),
     };
-    let repeats = read_repeats(call).await?;
-    let keys = KeySettings::read(call, spelling.route()).await?;
-    let keeps_context =
-        CONTEXT.value_in(&body.value).is_some() && keeps_context(&call.app.gate).await?;
+    let repeats = read_repeats(call)?;
+    let keys = KeySettings::read(call, spelling.route())?;
     let extras = AnswerExtras { wants_proof, warning: warning(&body.value) };
     let reading = move || {
-        let request = read_named(&keys, None, body, spelling, keeps_context)?;
+        let request = read_named(&keys, body, spelling)?;
         let joins = request.joins || repeats.is_some();
         Ok::<_, Problem>(Box::new(SubmitRequest { refuses_twins, repeats, joins, ..request }))
     };
     Ok((call.app.gate.pool().run(bytes, reading).await??, extras))
 }
 
-pub(crate) async fn read_repeats(
+pub(crate) fn read_repeats(
     call: &Authed,
 ) -> Result<Option<ledger::forms::intents::Repeats>, Problem> {
     let key = call.query("repeat_key")?;
-    let Some(window_ms) = read_lifetime_ms(call, "repeat_window").await? else {
+    let Some(window_ms) = read_lifetime_ms(call, "repeat_window")? else {
         let missing =
             || Problem::field("repeat_window", "expected a duration, as `repeat_key` is sent");
         return key.map_or(Ok(None), |_| Err(missing()));
@@ -232,27 +230,16 @@ pub(crate) fn warning(body: &Value) -> Option<api::FieldWarning> {
     Some(api::FieldWarning { field: field.path(), message: message.into() })
 }
 
-/// Whether the cluster stores a `context`. Older nodes ignore that member, so until all are
-/// upgraded it is ignored and not refused.
-pub(crate) async fn keeps_context(gate: &Gate) -> Result<bool, Problem> {
-    Ok(gate.supports(Feature::Context).await?)
-}
-
-/// Reads a proposal and its keys. `line` is its number in a batch.
+/// Reads a proposal and its keys.
 ///
 /// # Errors
 /// As [`read`], and 400 for an invalid request key.
 pub(crate) fn read_named(
     keys: &KeySettings,
-    line: Option<usize>,
     mut body: JsonBody,
     spelling: Spelling,
-    keeps_context: bool,
 ) -> Result<SubmitRequest, Problem> {
-    let SubmitKeys { request_key, body_as_sent, identity } = keys.take_keys(&mut body, line)?;
-    if !keeps_context {
-        body.take(CONTEXT);
-    }
+    let SubmitKeys { request_key, body_as_sent, identity } = keys.take_keys(&mut body)?;
     Ok(SubmitRequest { request_key, identity, body_as_sent, ..read(body, spelling)? })
 }
 
@@ -308,7 +295,7 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
         undoes: None,
     };
     let context = read_context(&mut fields)?;
-    // Older gates ignore this member, so no value of it is refused.
+    // The run only labels the intent, so no value of it is refused.
     let run = fields.value(RUN).and_then(|run| gate::run_name(run.as_str()?));
     refuse_misspelled(&fields)?;
     let (request_key, body_as_sent) = (None, None);

@@ -31,7 +31,7 @@ const MINIMAL_BYTES: usize = 256;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum AnswerForm {
     Full,
-    /// The request has `Prefer: return=minimal`. It is a header because older gates ignore it.
+    /// The request has `Prefer: return=minimal`.
     Minimal,
 }
 

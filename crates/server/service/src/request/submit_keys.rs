@@ -10,7 +10,7 @@ use ledger::forms::intents::SubmitIdentity;
 use ledger::forms::{BoundKey, RequestKey};
 use serde_json::Value;
 use types::limits::{REQUEST_KEY_KEPT_MS, WINDOW_MS_MAX};
-use types::{AgentId, Digest, Feature};
+use types::{AgentId, Digest};
 
 use crate::request::body::JsonBody;
 use crate::request::call::{Authed, only_one};
@@ -34,19 +34,16 @@ pub(crate) struct KeySettings {
     agent: AgentId,
     route: &'static str,
     scope: KeyScope,
-    /// The agent's other API keys. Below feature level 17, a key belongs to one of these.
+    /// The agent's other API keys. A key stored below feature level 17 belongs to one of these.
     other_scopes: Vec<KeyScope>,
     header: Option<HeaderValue>,
     /// The digest of `Gate-Call-Key`.
     call_key: Option<Digest>,
     call_metadata: Option<HeaderValue>,
     lifetime_ms: Option<u64>,
-    /// With a line's number, it gives the key that earlier releases of `qgate` sent for the line.
-    former_batch_key: Option<String>,
 }
 
 /// The keys of one submit.
-#[derive(Default)]
 pub(crate) struct SubmitKeys {
     pub(crate) request_key: Option<RequestKey>,
     /// See [`gate::SubmitRequest::body_as_sent`].
@@ -58,8 +55,8 @@ impl KeySettings {
     /// Reads those of a single submit.
     ///
     /// # Errors
-    /// 400 for an invalid header or parameter, and the refusal of a feature level that is too low.
-    pub(crate) async fn read(call: &Authed, route: &'static str) -> Result<Self, Problem> {
+    /// 400 for an invalid header or parameter.
+    pub(crate) fn read(call: &Authed, route: &'static str) -> Result<Self, Problem> {
         let header = call.idempotency_key.clone();
         let call_key = only_one(&call.headers, &CALL_KEY)?;
         let call_metadata = only_one(&call.headers, &CALL_METADATA)?;
@@ -71,44 +68,44 @@ impl KeySettings {
         for (value, name) in headers {
             value.iter().try_for_each(|value| check(value.as_bytes(), name))?;
         }
-        let mut settings = Self { header, call_metadata, ..Self::read_query(call, route).await? };
+        let mut settings = Self { header, call_metadata, ..Self::read_query(call, route)? };
         let Some(call_key) = call_key else { return Ok(settings) };
         if settings.header.is_none() {
             return Err(Problem::field("Gate-Call-Key", "needs the header `Idempotency-Key`"));
         }
-        // Older nodes ignore this header, so it has no effect until all nodes are upgraded.
-        if call.app.gate.supports(Feature::CallKeys).await? {
-            let agent = settings.agent.0.to_be_bytes();
-            let parts = [b"Gate-Call-Key", &agent[..], call_key.as_bytes()];
-            settings.call_key = Some(Digest::of_parts(&parts));
-        }
+        let agent = settings.agent.0.to_be_bytes();
+        let parts = [b"Gate-Call-Key", &agent[..], call_key.as_bytes()];
+        settings.call_key = Some(Digest::of_parts(&parts));
         Ok(settings)
     }
 
-    /// Reads those of the lines of a batch.
+    /// Reads those in the query, which are all that the lines of a batch have.
     ///
     /// # Errors
-    /// As [`KeySettings::read`].
-    pub(crate) async fn read_batch(call: &Authed) -> Result<Self, Problem> {
-        let former_batch_key = call.query("former_key")?.map(str::to_owned);
-        if former_batch_key.is_some() {
-            call.app.gate.need_feature(Feature::AgentKeys, "`former_key`").await?;
-        }
-        Ok(Self { former_batch_key, ..Self::read_query(call, INTENTS_ROUTE).await? })
+    /// 400 for an invalid parameter.
+    pub(crate) fn read_query(call: &Authed, route: &'static str) -> Result<Self, Problem> {
+        let (agent, scope) = (&call.caller.agent, KeyScope::of(call));
+        let others = agent.keys.iter().filter(|_| matches!(scope, KeyScope::Key(_)));
+        let others = others.filter(|key| **key != call.caller.key);
+        Ok(Self {
+            agent: agent.id,
+            route,
+            scope,
+            other_scopes: others.copied().map(KeyScope::Key).collect(),
+            header: None,
+            call_key: None,
+            call_metadata: None,
+            lifetime_ms: read_lifetime_ms(call, "key_lifetime")?,
+        })
     }
 
-    /// Takes the key out of the body of a submit, which is otherwise unchanged. `line` is the
-    /// number that it may have had in a batch with numbered keys.
+    /// Takes the key out of the body of a submit, which is otherwise unchanged.
     ///
     /// The digest of the body ignores the run, the context and how numbers are written.
     ///
     /// # Errors
     /// 400 for an invalid key, and for conflicting ones.
-    pub(crate) fn take_keys(
-        &self,
-        body: &mut JsonBody,
-        line: Option<usize>,
-    ) -> Result<SubmitKeys, Problem> {
+    pub(crate) fn take_keys(&self, body: &mut JsonBody) -> Result<SubmitKeys, Problem> {
         let field = self.take_field(body)?;
         let stated_metadata = self.call_metadata.as_ref().map(|it| Digest::of(it.as_bytes()));
         let header = self.header.as_ref().map(HeaderValue::as_bytes);
@@ -118,12 +115,12 @@ impl KeySettings {
                 return Err(Problem::field("key_lifetime", message));
             }
             let identity = SubmitIdentity { stated_metadata, ..SubmitIdentity::default() };
-            return Ok(SubmitKeys { identity, ..SubmitKeys::default() });
+            return Ok(SubmitKeys { request_key: None, body_as_sent: None, identity });
         };
         let identity = SubmitIdentity {
             agent_key: Some(self.agent_key(self.route, sent)),
             other_keys: self.other_keys(sent),
-            numbered_keys: line.map(|line| self.numbered_keys(line)).unwrap_or_default(),
+            numbered_keys: Vec::new(),
             key_lifetime_ms: self.lifetime_ms.filter(|ms| *ms > REQUEST_KEY_KEPT_MS),
             stated_metadata,
             place: None,
@@ -141,37 +138,6 @@ impl KeySettings {
                 let body_as_sent = with_run.or(with_context).or(as_sent);
                 Ok(SubmitKeys { request_key, body_as_sent, identity })
             })
-        })
-    }
-
-    /// Whether an earlier release of `qgate` may have sent this batch.
-    pub(crate) fn has_former_key(&self) -> bool {
-        self.former_batch_key.is_some()
-    }
-
-    /// The keys under which that release may have sent the line with this number.
-    pub(crate) fn numbered_keys(&self, line: usize) -> Vec<Digest> {
-        let Some(batch) = &self.former_batch_key else { return Vec::new() };
-        let sent = format!("{batch}-{line}").into_bytes();
-        let scopes = self.other_scopes.iter().chain([&self.scope]);
-        let scoped = scopes.map(|scope| digest(*scope, self.route, &sent));
-        scoped.chain([self.agent_key(self.route, &sent)]).collect()
-    }
-
-    async fn read_query(call: &Authed, route: &'static str) -> Result<Self, Problem> {
-        let (agent, scope) = (&call.caller.agent, KeyScope::of(call));
-        let others = agent.keys.iter().filter(|_| matches!(scope, KeyScope::Key(_)));
-        let others = others.filter(|key| **key != call.caller.key);
-        Ok(Self {
-            agent: agent.id,
-            route,
-            scope,
-            other_scopes: others.copied().map(KeyScope::Key).collect(),
-            header: None,
-            call_key: None,
-            call_metadata: None,
-            lifetime_ms: read_lifetime_ms(call, "key_lifetime").await?,
-            former_batch_key: None,
         })
     }
 
@@ -219,20 +185,11 @@ impl KeySettings {
 /// Reads a parameter that says how long a key or a repeat window lasts.
 ///
 /// # Errors
-/// 400 for an invalid duration. More than a day needs feature level 17.
-pub(crate) async fn read_lifetime_ms(
-    call: &Authed,
-    name: &'static str,
-) -> Result<Option<u64>, Problem> {
+/// 400 for an invalid duration.
+pub(crate) fn read_lifetime_ms(call: &Authed, name: &'static str) -> Result<Option<u64>, Problem> {
     let Some(text) = call.query(name)? else { return Ok(None) };
     let ms = yaml_reader::duration::parse_ms(text).filter(|ms| *ms <= WINDOW_MS_MAX);
     let ms = ms.ok_or_else(|| Problem::field(name, "expected a duration of at most 90d"))?;
-    if ms > REQUEST_KEY_KEPT_MS {
-        call.app
-            .gate
-            .need_feature(Feature::AgentKeys, "a key that lasts more than 24 hours")
-            .await?;
-    }
     Ok(Some(ms))
 }
 

@@ -5,13 +5,12 @@
 
 use std::cell::Cell;
 
-use gate::GateError;
 use ledger::forms::Fault;
 use ledger::forms::intents::Head;
 use ledger::query::{self, IntentPage, Read, TextReach};
 use payloads::text::person_name;
 use types::limits::PAGE_LOOKS_MAX;
-use types::{AgentId, Feature, IntentId, glob};
+use types::{AgentId, IntentId, glob};
 
 use crate::access::reader::{Reader, Visibility};
 use crate::response::problem::Problem;
@@ -71,13 +70,6 @@ impl<'s> Matcher<'s> {
         let policy = query::policy_set(state, namespace)?;
         let reads_all = reader.role.may_read_all();
         let source = Source { state, namespace, policy, reads_all, bytes: Cell::new(0) };
-        if selection.run.is_some()
-            && let level = query::feature_level(state)?
-            && !Feature::Selection.is_on_at(level)
-        {
-            let (what, needed) = ("selecting by `run`", Feature::Selection.level());
-            return Err(GateError::LevelTooLow { what, needed, level }.into());
-        }
         if let Some(subject) = &selection.subject {
             source.require_subject("subject", subject.name.as_deref())?;
         }

@@ -74,7 +74,6 @@ pub async fn begin_with_key(call: Box<Call>) -> Result<(Answer<api::Session>, St
     let call = call.authenticate().await?;
     let key = key.ok_or_else(|| Problem::forbidden("only an API key can begin this session"))?;
     let gate = &call.app.gate;
-    gate.check_key_sessions()?;
     let expires_at = gate.now().plus_ms(KEY_SESSION_SECONDS * 1_000);
     let session = KeyCookie { key, nonce: types::hex(&random::<16>()), expires_ms: expires_at.0 };
     let text = serde_json::to_string(&session).map_err(|why| Problem::internal().because(&why))?;

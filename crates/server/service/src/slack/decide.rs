@@ -13,7 +13,7 @@ use ledger::forms::intents::Head;
 use ledger::query;
 use notifier::Click;
 use tokio::time::{Instant, sleep};
-use types::{AgentId, Feature, NamespaceId, Phase};
+use types::{AgentId, NamespaceId, Phase};
 
 use crate::intents::equals::refuse_unseen_repeat;
 use crate::intents::rejections::was_rejected_before;
@@ -129,8 +129,7 @@ async fn voter(
         let channel = channels.iter().find(|channel| channel.name == click.channel);
         let mut users =
             channel.and_then(|one| one.slack_app()).into_iter().flat_map(|app| &app.users);
-        let may_approve = click.showed_values && channel.is_some_and(|one| one.shows_values)
-            || !query::has_feature(state, Feature::Review)?;
+        let may_approve = click.showed_values && channel.is_some_and(|one| one.shows_values);
         let user = users.find(|(user, _)| *user == click.user);
         Ok(user.map(|(_, person)| Voter { person: *person, may_approve }))
     });

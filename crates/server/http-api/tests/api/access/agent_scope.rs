@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde_json::{Value, json};
-use types::{Feature, LookupResult};
+use types::LookupResult;
 
 use crate::support::TestApi;
 
@@ -22,8 +22,8 @@ gates:
 ";
 
 /// A gate that has allowed one payment, and the key of an agent that may not pay.
-async fn after_a_payment(level: u32) -> (TestApi, String, Arc<AtomicUsize>) {
-    let (api, reads) = (TestApi::at_level(level, false).await, Arc::new(AtomicUsize::new(0)));
+async fn after_a_payment() -> (TestApi, String, Arc<AtomicUsize>) {
+    let (api, reads) = (TestApi::open().await, Arc::new(AtomicUsize::new(0)));
     let (member, _) = api.register("hana", "reviewer").await;
     api.put("/v1/groups/hr", &api.admin, json!({ "members": [member] })).await.is(200);
     let files = json!({ "files": "{kind: http, url: 'https://files.example', read_only: true}" });
@@ -46,7 +46,7 @@ fn payment(to: &str, amount: f64) -> Value {
 
 #[tokio::test]
 async fn a_forbidden_intent_has_no_other_reason_and_reads_no_lookup() {
-    let (api, key, reads) = after_a_payment(Feature::AgentScope.level()).await;
+    let (api, key, reads) = after_a_payment().await;
     for route in ["/v1/intents", "/v1/policies/simulate"] {
         let answer = api.post(route, &key, payment("bob", 5000.0)).await.is(200).body;
         let rules: Vec<_> =
@@ -59,22 +59,17 @@ async fn a_forbidden_intent_has_no_other_reason_and_reads_no_lookup() {
 
 #[tokio::test]
 async fn a_forbidden_intent_is_stored_without_its_rules_and_stays_restricted() {
-    // Below the level, nodes of the last release must store the same rows.
-    for (level, shows_total) in
-        [(Feature::AgentScope.level() - 1, true), (Feature::AgentScope.level(), false)]
-    {
-        let (api, key, _) = after_a_payment(level).await;
-        let submitted = api.post("/v1/intents", &key, payment("bob", 5000.0)).await.is(200);
-        let path = format!("/v1/intents/{}", submitted.text("intent_id"));
-        let stored = api.get(&path, &key).await.is(200).body.to_string();
-        assert_eq!(stored.contains("7531.25"), shows_total, "{stored}");
-        api.get(&path, &api.reviewer).await.is(403);
-    }
+    let (api, key, _) = after_a_payment().await;
+    let submitted = api.post("/v1/intents", &key, payment("bob", 5000.0)).await.is(200);
+    let path = format!("/v1/intents/{}", submitted.text("intent_id"));
+    let stored = api.get(&path, &key).await.is(200).body.to_string();
+    assert!(!stored.contains("7531.25"), "{stored}");
+    api.get(&path, &api.reviewer).await.is(403);
 }
 
 #[tokio::test]
 async fn a_forbidden_twin_shows_none_of_its_rules() {
-    let (api, key, _) = after_a_payment(types::levels::FEATURE_LEVEL).await;
+    let (api, key, _) = after_a_payment().await;
     let mut body = payment("bob", 5000.0);
     body["resource"] = "crm".into();
     body["metadata"] = json!({ "http": { "twins": ["pay"] } });
@@ -86,18 +81,14 @@ async fn a_forbidden_twin_shows_none_of_its_rules() {
 }
 
 #[tokio::test]
-async fn a_forbidden_duplicate_is_blocked_at_every_level() {
+async fn a_forbidden_duplicate_is_blocked() {
     let gates = "gates: [{name: pay, resource: pay, policies: \
                  [idempotency_key: {window_seconds: 3600, key: to}]}]";
-    for level in [Feature::AgentScope.level() - 1, Feature::AgentScope.level()] {
-        let (api, key, _) = after_a_payment(level).await;
-        api.put("/v1/policies", &api.admin, json!({ "policies": { "gates": gates } }))
-            .await
-            .is(200);
-        api.submit(payment("bob", 1.0)).await;
-        let got = api.post("/v1/intents", &key, payment("bob", 1.0)).await.is(200);
-        assert_eq!(got.text("phase"), "blocked", "level {level}");
-        let rules = got.body["reasons"].to_string();
-        assert_eq!(rules.contains("idempotency_key"), level < Feature::AgentScope.level());
-    }
+    let (api, key, _) = after_a_payment().await;
+    api.put("/v1/policies", &api.admin, json!({ "policies": { "gates": gates } })).await.is(200);
+    api.submit(payment("bob", 1.0)).await;
+    let got = api.post("/v1/intents", &key, payment("bob", 1.0)).await.is(200);
+    assert_eq!(got.text("phase"), "blocked");
+    let rules = got.body["reasons"].to_string();
+    assert!(!rules.contains("idempotency_key"), "{rules}");
 }

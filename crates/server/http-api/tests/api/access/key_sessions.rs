@@ -3,7 +3,6 @@
 use axum::body::Body;
 use axum::http::Request;
 use axum::http::request::Builder;
-use types::Feature;
 
 use crate::support::{TestApi, TestResponse, bearer};
 
@@ -39,15 +38,6 @@ async fn sign_in(api: &TestApi, origin: &str) -> TestResponse {
     let request = bearer(Request::post("/v1/key-sessions"), &api.reviewer);
     let request = request.header("Gate-Session", "cookie").header("Origin", origin);
     api.send(request.body(Body::empty())).await
-}
-
-#[tokio::test]
-async fn a_key_gets_no_session_while_its_end_could_not_be_recorded() {
-    let api = TestApi::at_level(Feature::KeySessions.level() - 1, false).await;
-    let refusal = sign_in(&api, "http://localhost:4000").await.is(409);
-    assert!(refusal.text("message").contains("feature level 18"), "{}", refusal.body);
-    assert_eq!(refusal.header("set-cookie"), "");
-    api.get("/v1/agents/self", &api.reviewer).await.is(200);
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use gate::Target;
 use serde_json::{Value, json};
-use types::{Feature, LogTime, NamespaceId};
+use types::{LogTime, NamespaceId};
 
 use super::markers::marked_file;
 use crate::audit::signed::sign;
@@ -37,16 +37,14 @@ async fn submit(api: &TestApi, to: &str) -> String {
 }
 
 #[tokio::test]
-async fn visible_to_needs_its_feature_level_and_its_groups() {
-    let cases = [
-        (Feature::Privacy.level() - 1, "`visible_to` needs"),
-        (Feature::Privacy.level(), "no group is named"),
-    ];
-    for (level, expected) in cases {
-        let api = TestApi::at_level(level, false).await;
-        let got = api.put("/v1/policies", &api.admin, json!({ "policies": { "g": POLICY } })).await;
-        assert!(got.status >= 400 && got.body.to_string().contains(expected), "{}", got.body);
-    }
+async fn visible_to_needs_its_groups() {
+    let api = TestApi::open().await;
+    let got = api.put("/v1/policies", &api.admin, json!({ "policies": { "g": POLICY } })).await;
+    assert!(
+        got.status >= 400 && got.body.to_string().contains("no group is named"),
+        "{}",
+        got.body
+    );
 }
 
 #[tokio::test]
@@ -244,33 +242,31 @@ async fn apply_warns_when_a_restriction_ends() {
 
 #[tokio::test]
 async fn a_limited_reviewer_stops_anything_and_resumes_only_their_resources() {
-    for (level, outside) in [(Feature::Privacy.level() - 1, 200), (Feature::Privacy.level(), 403)] {
-        let api = TestApi::at_level(level, false).await;
-        let register = async |name: &str, role: &str, allowed: &[&str]| {
-            let body = json!({ "name": name, "role": role, "allowed_destinations": allowed });
-            api.post("/v1/agents/register", &api.admin, body).await.is(201)
-        };
-        let sam = register("sam", "reviewer", &["crm.*"]).await;
-        let narrow = register("narrow", "agent", &["crm.deals"]).await;
-        let wide = register("wide", "agent", &[]).await;
-        let key = sam.text("apiKey");
-        let cases = [
-            ("resource", "crm.d*", 200),
-            ("resource", "c*", outside),
-            ("destination", "pay", outside),
-            ("environment", "production", outside),
-            ("agent", narrow.text("agent_id"), 200),
-            ("agent", wide.text("agent_id"), outside),
-        ];
-        for (scope, name, status) in cases {
-            let freeze = json!({ "scope": scope, "match": name, "reason": "outage" });
-            let frozen = api.put("/v1/freezes", key, freeze).await.is(201);
-            let path = format!("/v1/freezes/{}/unfreeze", frozen.text("id"));
-            api.post(&path, key, json!({})).await.is(status);
-            if scope == "agent" {
-                api.post(&format!("/v1/agents/{name}/suspend"), key, json!({})).await.is(200);
-                api.post(&format!("/v1/agents/{name}/resume"), key, json!({})).await.is(status);
-            }
+    let api = TestApi::open().await;
+    let register = async |name: &str, role: &str, allowed: &[&str]| {
+        let body = json!({ "name": name, "role": role, "allowed_destinations": allowed });
+        api.post("/v1/agents/register", &api.admin, body).await.is(201)
+    };
+    let sam = register("sam", "reviewer", &["crm.*"]).await;
+    let narrow = register("narrow", "agent", &["crm.deals"]).await;
+    let wide = register("wide", "agent", &[]).await;
+    let key = sam.text("apiKey");
+    let cases = [
+        ("resource", "crm.d*", 200),
+        ("resource", "c*", 403),
+        ("destination", "pay", 403),
+        ("environment", "production", 403),
+        ("agent", narrow.text("agent_id"), 200),
+        ("agent", wide.text("agent_id"), 403),
+    ];
+    for (scope, name, status) in cases {
+        let freeze = json!({ "scope": scope, "match": name, "reason": "outage" });
+        let frozen = api.put("/v1/freezes", key, freeze).await.is(201);
+        let path = format!("/v1/freezes/{}/unfreeze", frozen.text("id"));
+        api.post(&path, key, json!({})).await.is(status);
+        if scope == "agent" {
+            api.post(&format!("/v1/agents/{name}/suspend"), key, json!({})).await.is(200);
+            api.post(&format!("/v1/agents/{name}/resume"), key, json!({})).await.is(status);
         }
     }
 }

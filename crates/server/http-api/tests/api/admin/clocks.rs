@@ -59,8 +59,4 @@ async fn a_confirmation_must_agree_with_the_clocks_and_is_audited() {
     let mut entries = audit.body["entries"].as_array().expect("a list").iter();
     let entry = entries.find(|entry| entry["metadata"]["change"] == "confirm_time");
     assert!(entry.expect("it is recorded").to_string().contains("2080-01-01T00:00:00.000Z"));
-
-    let older = TestApi::at_level(15, false).await;
-    let refused = older.post(CONFIRM, &older.admin, json!({ "time": "2080-01-01T00:00Z" })).await;
-    assert_eq!(refused.is(409).text("error"), "feature_level_too_low");
 }

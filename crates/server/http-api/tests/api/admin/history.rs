@@ -1,7 +1,6 @@
 //! What a change of policies forgets, and how a renamed gate keeps it.
 
 use serde_json::json;
-use types::Feature;
 
 use crate::support::{TestApi, TestResponse};
 
@@ -73,14 +72,11 @@ async fn a_second_rename_is_told_the_name_that_has_the_history() {
 }
 
 #[tokio::test]
-async fn a_former_name_needs_its_level_and_belongs_to_one_gate() {
-    let api = TestApi::at_level(Feature::FormerNames.level() - 1, false).await;
+async fn a_former_name_belongs_to_one_gate() {
+    let api = TestApi::open().await;
     let renamed = gate("second, formerly: first", DEDUP);
-    for (other, expected) in [
-        ("third", "`formerly` needs feature level"),
-        ("first", "cannot both have the history of `first`"),
-        ("third, formerly: first", "cannot both have the history of `first`"),
-    ] {
+    let expected = "cannot both have the history of `first`";
+    for other in ["first", "third, formerly: first"] {
         let refused = apply(&api, &(gate(other, DEDUP) + &renamed)).await.body;
         assert!(
             refused["error"].is_string() && refused.to_string().contains(expected),

@@ -2,7 +2,7 @@
 
 use ledger::forms::intents::WaitingFor;
 use serde_json::{Value, json};
-use types::{Feature, LogTime};
+use types::LogTime;
 
 use crate::support::TestApi;
 
@@ -32,8 +32,8 @@ struct Scene {
 }
 
 impl Scene {
-    async fn at_level(level: u32) -> Self {
-        let api = TestApi::at_level(level, false).await;
+    async fn open() -> Self {
+        let api = TestApi::open().await;
         let scene = Self { ann: api.register("ann", "reviewer").await, api };
         let api = &scene.api;
         scene.finance(&[&scene.ann.0]).await;
@@ -42,10 +42,6 @@ impl Scene {
         let chat = "{kind: webhook, url: 'https://chat.example', events: [held]}";
         api.put("/v1/channels", &api.admin, json!({ "channels": { "chat": chat } })).await.is(200);
         scene
-    }
-
-    async fn open() -> Self {
-        Self::at_level(Feature::Announcements.level()).await
     }
 
     async fn finance(&self, members: &[&str]) {
@@ -169,15 +165,6 @@ async fn a_hold_that_nobody_can_approve_from_the_start_gets_one_notification() {
     let held = scene.api.post("/v1/intents", &scene.api.agent, request).await.is(200);
     assert_eq!(held.body["waiting_for"]["cause"], "too_few_approvers");
     assert_eq!(scene.notified().await, (1, "nobody"));
-}
-
-#[tokio::test]
-async fn before_the_upgrade_an_impasse_is_shown_but_not_announced() {
-    let scene = Scene::at_level(Feature::Announcements.level() - 1).await;
-    let id = scene.submit("purchase", json!({})).await;
-    scene.finance(&[]).await;
-    assert_eq!(scene.state(&id).await, "nobody too_few_approvers");
-    assert_eq!(scene.notified().await.0, 1);
 }
 
 #[tokio::test]

@@ -13,7 +13,7 @@ use ledger::forms::table;
 use ledger::query::{self, Direction, LeafSearch};
 use serde_json::{Value, json};
 use tower::ServiceExt as _;
-use types::{Feature, NamespaceId};
+use types::NamespaceId;
 
 use crate::audit::signed::sign;
 use crate::intents::batch::{ndjson, send};
@@ -193,17 +193,5 @@ async fn addresses_are_in_no_leaf_or_key_and_a_redaction_erases_them() {
     assert_eq!(submits.len(), 7);
     for entry in submits {
         assert!(entry["submitted_with"].is_string() && entry["submitted_from"].is_null());
-    }
-}
-
-#[tokio::test]
-async fn an_older_feature_level_stores_nothing_new() {
-    let mut api = TestApi::at_level(Feature::Origins.level() - 1, false).await;
-    theft(&mut api).await;
-    assert!(rows_with_thief(&api).is_empty());
-    assert_eq!(indexed(&api, THIEF), 0);
-    let submits = entries(&api, &api.admin, "kind=proposed,intent_joined,duplicate_refused").await;
-    for entry in submits {
-        assert_eq!(entry["submitted_with"].is_null(), entry["event_type"] == "duplicate_refused");
     }
 }

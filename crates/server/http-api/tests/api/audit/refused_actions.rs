@@ -3,10 +3,8 @@
 use std::sync::atomic::Ordering;
 
 use futures::future::join_all;
-use ledger::forms::table::{self, Meta};
 use serde_json::{Value, json};
 use tokio::time::Instant;
-use types::Feature;
 
 use crate::support::{BASIC, TestApi, basic};
 
@@ -138,15 +136,4 @@ async fn without_a_quorum_a_request_without_a_key_is_refused_at_once() {
         summaries(&api, "").await,
         [json!([null, "GET /v1/intents", 401, "no_credentials"])]
     );
-}
-
-#[tokio::test]
-async fn nothing_is_proposed_below_the_level() {
-    let api = TestApi::open().await;
-    let level = types::codec::encode(&(Feature::History.level() - 1));
-    api.log.state.lock().0.0.insert(table::meta(Meta::FeatureLevel), level);
-    let applied = api.log.applied();
-    api.get("/v1/intents", "").await.is(401);
-    api.get("/v1/agents", &api.agent).await.is(403);
-    assert_eq!(api.log.applied(), applied);
 }

@@ -49,17 +49,6 @@ async fn a_repeat_may_differ_only_in_metadata_that_a_header_replaces() {
 }
 
 #[tokio::test]
-async fn a_call_key_is_not_stored_while_older_nodes_may_run() {
-    let (api, old, new) = rotated().await;
-    let level = ledger::forms::table::meta(ledger::forms::table::Meta::FeatureLevel);
-    api.log.state.lock().0.0.insert(level, types::codec::encode(&15_u32));
-    for key in [old, new] {
-        let answer = api.submit_with(&key, &[KEY, CALL], &basic(5)).await.is(200);
-        assert_eq!(answer.header("idempotency-replayed"), "");
-    }
-}
-
-#[tokio::test]
 async fn an_unusable_call_key_is_refused() {
     let api = TestApi::policed(&[("basic", BASIC)]).await;
     for headers in [&[CALL][..], &[KEY, ("Gate-Call-Key", "with space")]] {

@@ -75,12 +75,3 @@ async fn a_key_that_was_stored_with_the_context_in_its_digest_still_replays() {
     let again = api.post_once("/v1/intents", &api.agent, "old", &body).await.is(200);
     assert_eq!(again.header("idempotency-replayed"), "true");
 }
-
-#[tokio::test]
-async fn a_cluster_with_older_nodes_ignores_the_context() {
-    let api = TestApi::policed(&[("basic", BASIC)]).await;
-    let level = ledger::forms::table::meta(ledger::forms::table::Meta::FeatureLevel);
-    api.log.state.lock().0.0.insert(level, types::codec::encode(&7_u32));
-    let id = api.submit(with_context(5, json!({ "reason": "x".repeat(CONTEXT_BYTES_MAX) }))).await;
-    assert_eq!(stored(&api, &id, &api.agent).await, Value::Null);
-}

@@ -2,13 +2,12 @@
 
 use serde_json::{Value, json};
 
+use crate::old_rows::applied_at;
 use crate::support::{TestApi, TestResponse};
 
-async fn open(level: u32) -> TestApi {
+async fn open() -> TestApi {
     let gates = "gates: [{name: pay, resource: pay, policies: [{require_approval: always}]}]";
-    let api = TestApi::at_level(level, false).await;
-    api.put("/v1/policies", &api.admin, json!({ "policies": { "pay": gates } })).await.is(200);
-    api
+    TestApi::policed(&[("pay", gates)]).await
 }
 
 fn payment(amount: u64, time: u64) -> Value {
@@ -44,7 +43,7 @@ async fn a_repeat_may_differ_only_in_its_ignored_fields() {
         (&[],           payment(5, 2),          false),
     ];
     for (ignored, second, is_repeat) in cases {
-        let api = open(types::levels::FEATURE_LEVEL).await;
+        let api = open().await;
         let first = submit(&api, &payment(5, 1), ignored).await.is(200);
         let again = submit(&api, &second, ignored).await.is(200);
         let has_joined = again.text("intentId") == first.text("intentId");
@@ -56,13 +55,12 @@ async fn a_repeat_may_differ_only_in_its_ignored_fields() {
 
 #[tokio::test]
 async fn an_equal_repeat_is_recognised_through_an_upgrade() {
-    let api = open(16).await;
+    let api = open().await;
     let send = async |time| submit(&api, &payment(5, time), &["/sent/at"]).await;
-    let (done, held) = (send(1).await.is(200), send(2).await.is(200));
-    assert_ne!(done.text("intentId"), held.text("intentId"), "older nodes compare every field");
-    carry_out(&api, &done).await;
-    let admin = api.gate.authenticate(&api.admin).unwrap();
-    api.gate.raise_feature_level(&admin, types::levels::FEATURE_LEVEL, None).await.unwrap();
+    let (done, held) =
+        applied_at(&api, 16, async { (send(1).await.is(200), send(2).await.is(200)) }).await;
+    assert_ne!(done.text("intentId"), held.text("intentId"), "level 16 compared every field");
+    applied_at(&api, 16, carry_out(&api, &done)).await;
     send(1).await.is(409);
     assert_eq!(send(2).await.text("intentId"), held.text("intentId"));
 }

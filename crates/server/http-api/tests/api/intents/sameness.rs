@@ -5,20 +5,14 @@ use axum::http::Request;
 use serde_json::{Value, json};
 
 use super::batch::ndjson;
+use crate::old_rows::applied_at;
 use crate::support::{BASIC, TestApi, TestResponse, basic, bearer};
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 const KEY: (&str, &str) = ("Idempotency-Key", "order-17");
 
-async fn at_level(level: u32) -> TestApi {
-    let api = TestApi::at_level(level, false).await;
-    api.put("/v1/policies", &api.admin, json!({ "policies": { "basic": BASIC } })).await.is(200);
-    api
-}
-
-async fn raise_level(api: &TestApi) {
-    let admin = api.gate.authenticate(&api.admin).unwrap();
-    api.gate.raise_feature_level(&admin, types::levels::FEATURE_LEVEL, None).await.unwrap();
+async fn open() -> TestApi {
+    TestApi::policed(&[("basic", BASIC)]).await
 }
 
 /// Gives the agent a new API key, and lets the old one expire.
@@ -55,9 +49,10 @@ async fn pass_ms(api: &TestApi, span: u64) {
 #[tokio::test]
 async fn a_key_outlasts_the_api_key_on_every_route_and_through_an_upgrade() {
     for first_level in [16, types::levels::FEATURE_LEVEL] {
-        let mut api = at_level(first_level).await;
-        let first = api.submit_with(&api.agent, &[KEY], &basic(5)).await.is(200);
-        raise_level(&api).await;
+        let mut api = open().await;
+        let first = applied_at(&api, first_level, api.submit_with(&api.agent, &[KEY], &basic(5)))
+            .await
+            .is(200);
         rotate(&mut api).await;
         let again = api.submit_with(&api.agent, &[KEY], &basic(5)).await.is(200);
         assert_eq!((again.header("idempotency-replayed"), &again.body), ("true", &first.body));
@@ -67,116 +62,16 @@ async fn a_key_outlasts_the_api_key_on_every_route_and_through_an_upgrade() {
 }
 
 #[tokio::test]
-async fn a_key_is_not_shared_while_older_nodes_may_run() {
-    let mut api = at_level(16).await;
-    api.submit_with(&api.agent, &[KEY], &basic(5)).await.is(200);
-    rotate(&mut api).await;
-    let again = api.submit_with(&api.agent, &[KEY], &basic(5)).await.is(200);
-    assert_eq!(again.header("idempotency-replayed"), "");
-    for path in ["/v1/intents?key_lifetime=2d", "/v1/intents?repeat_window=2d"] {
-        let refused = api.post_once(path, &api.agent, "long", &basic(5)).await;
-        assert_eq!(refused.text("error"), "feature_level_too_low");
-    }
-}
-
-#[tokio::test]
-async fn a_batch_with_numbered_keys_is_recognised_under_its_former_key() {
-    let mut api = at_level(16).await;
-    let lines = |keys: [&str; 2]| {
-        [0, 1].map(|at| with(basic(at as u64 + 1), "request_key", json!(keys[at])))
-    };
-    let first = batch(&api, "", &lines(["monday-1", "monday-2"])).await.is(200);
-    let refused = batch(&api, "former_key=monday", &lines(["a", "b"])).await;
-    assert_eq!(refused.text("error"), "feature_level_too_low");
-    raise_level(&api).await;
-    rotate(&mut api).await;
-    let again = batch(&api, "former_key=monday", &lines(["a", "b"])).await.is(200);
-    for at in [0, 1] {
-        assert_eq!(again.body[at]["intent_id"], first.body[at]["intent_id"]);
-    }
-}
-
-/// A letter is a line, a capital is that line with a field that is no content, `!` is an invalid
-/// line, and `k` is the line `a` with a key of its own. A digit is the answer that the line with
-/// this number first got, `+` is a new intent, and `-` is a refusal.
-#[tokio::test]
-#[rustfmt::skip]
-async fn no_line_of_a_batch_with_numbered_keys_is_submitted_twice() {
-    let long = "a".repeat(70);
-    let cases = [
-        // first, again,  answers
-        ("abc",   "abcd", "123+"),
-        ("abc",   "ab",   "12"),
-        ("abc",   "xabc", "+123"),
-        ("abc",   "cab",  "312"),
-        ("abc",   "bc",   "23"),
-        ("abc",   "xabC", "-12-"),
-        ("abc",   "bcx",  "23-"),
-        ("!b",    "b",    "2"),
-        ("!bc",   "cb!",  "32!"),
-        ("!a",    "aa",   "+2"),
-        ("aa",    "xaaa", "+21+"),
-        ("ka",    "xka",  "+12"),
-        // The lines are in different pieces.
-        ("bc",    &format!("{long}cb"), &format!("{}21", "+".repeat(70))),
-    ];
-    let api = at_level(16).await;
-    let lines = |case: usize, letters: &str, key: &dyn Fn(usize, char) -> String| {
-        let line = |(at, letter): (usize, char)| {
-            let content = if letter == 'k' { 'a' } else { letter.to_ascii_lowercase() };
-            let line = with(basic(5), "metadata", json!({ "case": case, "line": content }));
-            let key = if letter == 'k' { format!("own{case}") } else { key(at, content) };
-            let line = with(line, "request_key", json!(key));
-            match letter {
-                '!' => json!([]),
-                'A'..='Z' => with(line, "join", json!(false)),
-                _ => line,
-            }
-        };
-        letters.chars().enumerate().map(line).collect::<Vec<_>>()
-    };
-    let mut firsts = Vec::new();
-    for (case, (first, ..)) in cases.iter().enumerate() {
-        let lines = lines(case, first, &|at, _| format!("job{case}-{}", at + 1));
-        firsts.push(batch(&api, "", &lines).await.is(200).body);
-    }
-    raise_level(&api).await;
-    for (case, (first, again, expected)) in cases.into_iter().enumerate() {
-        let key = |at, content| format!("{case}{content}{}", again[..at].matches(content).count());
-        let (query, lines) = (format!("former_key=job{case}"), lines(case, again, &key));
-        let answers = batch(&api, &query, &lines).await.is(200).body;
-        let mark = |answer: &Value| match answer["status"].as_u64().unwrap() {
-            200 => {
-                let mut ids = firsts[case].as_array().unwrap().iter().map(|it| &it["intent_id"]);
-                let at = ids.position(|id| *id == answer["intent_id"]);
-                at.map_or("+".to_owned(), |at| (at + 1).to_string())
-            }
-            422 => {
-                assert!(answer.to_string().contains("Repeat the batch unchanged"), "{answer}");
-                "-".to_owned()
-            }
-            _ => "!".to_owned(),
-        };
-        let marks: String = answers.as_array().unwrap().iter().map(mark).collect();
-        assert_eq!(marks, expected, "{first}, then {again}");
-        let retried = batch(&api, &query, &lines).await.is(200).body;
-        for at in 0..lines.len() {
-            assert_eq!(retried[at]["intent_id"], answers[at]["intent_id"], "{first}, then {again}");
-        }
-    }
-}
-
-#[tokio::test]
-async fn a_key_that_only_looks_numbered_does_not_stop_a_batch() {
-    let api = at_level(types::levels::FEATURE_LEVEL).await;
-    api.submit_with(&api.agent, &[KEY], &basic(5)).await.is(200);
+async fn a_batch_accepts_and_ignores_former_key() {
+    let api = open().await;
+    api.submit_with(&api.agent, &[("Idempotency-Key", "order-1")], &basic(5)).await.is(200);
     let line = with(basic(6), "request_key", json!("a"));
     assert_eq!(batch(&api, "former_key=order", &[line]).await.body[0]["status"], 200);
 }
 
 #[tokio::test]
 async fn a_key_lasts_as_long_as_its_submit_says() {
-    let api = at_level(types::levels::FEATURE_LEVEL).await;
+    let api = open().await;
     let send = async |query: &str, key| {
         let path = format!("/v1/intents?{query}");
         api.post_once(&path, &api.agent, key, &with(basic(5), "payload", json!(key))).await
@@ -202,7 +97,7 @@ async fn a_key_lasts_as_long_as_its_submit_says() {
 
 #[tokio::test]
 async fn a_key_that_joins_lasts_as_long_as_it_says_after_the_intent() {
-    let api = at_level(types::levels::FEATURE_LEVEL).await;
+    let api = open().await;
     let body = with(basic(5), "join", json!(true));
     let id = api.submit(body.clone()).await;
     let send = async || api.post_once("/v1/intents?key_lifetime=3d", &api.agent, "k", &body).await;
@@ -215,7 +110,7 @@ async fn a_key_that_joins_lasts_as_long_as_it_says_after_the_intent() {
 
 #[tokio::test]
 async fn stated_metadata_joins_a_doubt_after_a_rotation() {
-    let mut api = at_level(types::levels::FEATURE_LEVEL).await;
+    let mut api = open().await;
     let body = |sealed: &str| {
         with(with(basic(5), "join", json!(true)), "metadata", json!({ "origin": sealed }))
     };
@@ -241,7 +136,7 @@ async fn stated_metadata_joins_a_doubt_after_a_rotation() {
 
 #[tokio::test]
 async fn the_repeat_of_an_undone_write_says_so() {
-    let api = at_level(types::levels::FEATURE_LEVEL).await;
+    let api = open().await;
     let body = with(with(basic(1), "payload", json!({ "id": 1 })), "idempotency_key", json!("a"));
     let headers = [KEY, ("Prefer", "return=minimal")];
     let id = api.submit_with(&api.agent, &headers, &body).await.text("intent_id").to_owned();
@@ -272,7 +167,7 @@ async fn writes_to_other_places_are_neither_equal_nor_rejected_together() {
         |place: &str| json!({ "mcp_roots": [place] }),
     ];
     for metadata in places {
-        let api = at_level(types::levels::FEATURE_LEVEL).await;
+        let api = open().await;
         let send = async |place, attempt: u32| {
             let metadata = with(metadata(place), "attempt", json!(attempt));
             let body = with(basic(500), "metadata", metadata);
@@ -290,11 +185,11 @@ async fn writes_to_other_places_are_neither_equal_nor_rejected_together() {
 
 #[tokio::test]
 async fn a_rejection_from_before_places_were_known_is_remembered() {
-    let api = at_level(16).await;
+    let api = open().await;
     let body = with(basic(500), "metadata", json!({ "mcp_roots": ["/east"] }));
-    let first = api.submit(body.clone()).await;
-    api.post(&format!("/v1/intents/{first}/reject"), &api.reviewer, json!({})).await.is(200);
-    raise_level(&api).await;
+    let first = applied_at(&api, 16, api.submit(body.clone())).await;
+    let reject = format!("/v1/intents/{first}/reject");
+    applied_at(&api, 16, api.post(&reject, &api.reviewer, json!({}))).await.is(200);
     let again = api.post("/v1/intents", &api.agent, body).await.is(200);
     assert_eq!(again.body["rejected_before"]["intent"], first);
 }

@@ -71,20 +71,14 @@ async fn assert_selects(api: &TestApi, query: &str, expected: &[&String]) {
 
 #[tokio::test]
 async fn intents_are_selected_whether_or_not_they_were_indexed() {
-    let api = TestApi::at_level(15, false).await;
+    let api = TestApi::open().await;
     declare(&api, &[]).await;
-    let old = api.submit(payment("pay.refund", "Ada", 1)).await;
-    api.get("/v1/intents?run=run-1", &api.auditor).await.is(409);
     api.get("/v1/intents?subject=ada", &api.auditor).await.is(400);
-    assert_selects(&api, "record=1", &[&old]).await;
-
-    let admin = api.gate.caller_of(&gate::keys::hash(&api.admin)).unwrap();
-    api.gate.raise_feature_level(&admin, types::levels::FEATURE_LEVEL, None).await.unwrap();
     let undeclared = api.submit(payment("pay.refund", "ADA", 2)).await;
     declare(&api, &["pay.refund"]).await;
     let indexed = api.submit(payment("pay.refund", "ada", 1)).await;
     let credit = api.submit(payment("pay.credit", "ada", 3)).await;
-    assert_selects(&api, "subject=aDa", &[&old, &undeclared, &indexed]).await;
+    assert_selects(&api, "subject=aDa", &[&undeclared, &indexed]).await;
 
     declare(&api, &["pay.*"]).await;
     let revised = api.submit(payment("pay.refund", "bo", 4)).await;
@@ -99,12 +93,12 @@ async fn intents_are_selected_whether_or_not_they_were_indexed() {
     add_notes(&api, 260).await;
 
     let cases: [(&str, &[&String]); 13] = [
-        ("subject=customer=aDa", &[&old, &undeclared, &indexed, &credit, &revised]),
+        ("subject=customer=aDa", &[&undeclared, &indexed, &credit, &revised]),
         ("subject=ada&resource=pay.c*", &[&credit]),
         ("subject=cy&agent=crm-bot", &[&many, &large]),
         ("subject=bo", &[]),
         ("search=%22bo%22&outcome=held", &[&revised]),
-        ("record=1", &[&old, &indexed]),
+        ("record=1", &[&indexed]),
         ("record=139", &[&many, &large]),
         ("record=6", &[&revised]),
         ("record=13", &[]),

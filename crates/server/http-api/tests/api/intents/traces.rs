@@ -58,12 +58,3 @@ async fn orders_and_audit_entries_name_the_trace() {
     let entries = log.body["entries"].as_array().unwrap();
     assert_eq!(entries.iter().map(|entry| &entry["trace_id"]).collect::<Vec<_>>(), [TRACE_ID; 2]);
 }
-
-#[tokio::test]
-async fn a_cluster_with_older_nodes_stores_no_context() {
-    let api = TestApi::policed(&[("basic", BASIC)]).await;
-    let level = ledger::forms::table::meta(ledger::forms::table::Meta::FeatureLevel);
-    api.log.state.lock().0.0.insert(level, types::codec::encode(&13_u32));
-    let id = submit(&api, &basic(5), &[FIRST]).await;
-    assert_eq!(stored(&api, &id).await, Value::Null);
-}

@@ -104,14 +104,3 @@ async fn joins_twins_and_idempotency_keys_are_kept_per_verified_user() {
         assert!(!repeat.contains(ann.text("intentId")), "{repeat}");
     }
 }
-
-#[tokio::test]
-async fn both_wait_for_their_feature_level() {
-    let api = TestApi::open().await;
-    let level = ledger::forms::table::meta(ledger::forms::table::Meta::FeatureLevel);
-    api.log.state.lock().0.0.insert(level, types::codec::encode(&13_u32));
-    let registered = register(&api, &api.admin).await.body.to_string();
-    assert!(registered.contains("`verifies_users` needs feature level 14"), "{registered}");
-    let applied = api.put("/v1/policies", &api.admin, json!({ "policies": { "g": GATES } })).await;
-    assert!(applied.body.to_string().contains("`user` needs feature level 14"), "{applied:?}");
-}

@@ -99,22 +99,6 @@ async fn a_condition_covers_only_what_is_true_for_every_record() {
 }
 
 #[tokio::test]
-async fn a_standing_approval_of_level_16_still_covers_only_its_own_condition() {
-    let gates = "gates: [{name: all, resource: tool, policies: [
-        {require_approval_when: payload.amount > 100},
-        {require_approval_when: payload.amount < 0}]}]";
-    let api = TestApi::at_level(16, false).await;
-    api.put("/v1/policies", &api.admin, json!({ "policies": { "all": gates } })).await.is(200);
-    let given = standing(&api, &json!({ "amount": 200 }), json!({})).await.is(201);
-    let admin = api.gate.authenticate(&api.admin).unwrap();
-    api.gate.raise_feature_level(&admin, types::levels::FEATURE_LEVEL, None).await.unwrap();
-
-    let covered = submit(&api, &json!({ "amount": 300 })).await;
-    assert_eq!(covered.body["standingApprovalId"], given.body["id"]);
-    assert_eq!(submit(&api, &json!({ "amount": -1 })).await.text("phase"), "held");
-}
-
-#[tokio::test]
 async fn an_error_in_one_condition_leaves_other_standing_approvals_alone() {
     let (api, payload) = (open().await, json!({ "amount": 5 }));
     standing(&api, &payload, json!({ "where": "record.missing > 1" })).await.is(201);

@@ -2,7 +2,7 @@
 
 use gate::Dispatch;
 use ledger::forms::outward::{Receiver, ReportDelivery};
-use types::{Feature, LogTime, NamespaceId, Notice};
+use types::{LogTime, NamespaceId, Notice};
 
 use super::office::Office;
 use super::*;
@@ -184,16 +184,4 @@ async fn an_arranged_delegation_does_not_serve_its_admin() {
     office.accounts.insert("bob", (bob, own_key));
     office.arrange("ann", "bob", json!({})).await.is(201);
     assert_eq!(office.stand_in(&requested).await, "approved");
-}
-
-#[tokio::test]
-async fn a_start_and_an_arrangement_wait_for_the_upgrade() {
-    let api = TestApi::at_level(Feature::ArrangedDelegations.level() - 1, false).await;
-    let (ann, bob) = (api.register("ann", "reviewer").await, api.register("bob", "reviewer").await);
-    let until = api.log.leader_ms() + HOUR_MS;
-    for (name, value) in [("from", json!(ann.0)), ("starts_at", json!(until - 1))] {
-        let body = json!({ "to": bob.0, "resources": ["*"], "until": until, name: value });
-        let refused = api.post("/v1/delegations", &api.admin, body).await;
-        assert!(refused.text("message").contains("feature level 18"), "{}", refused.body);
-    }
 }

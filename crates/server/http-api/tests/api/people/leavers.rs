@@ -1,6 +1,6 @@
 //! Held intents follow a change of the approvers that data names.
 
-use types::{Feature, LogTime};
+use types::LogTime;
 
 use super::office::Office;
 use super::*;
@@ -177,17 +177,6 @@ async fn a_directory_that_is_down_gets_few_look_ups_however_many_intents_wait() 
     for id in &ids {
         assert_eq!(office.approvers(id).await, "carl cora");
     }
-}
-
-#[tokio::test]
-async fn before_the_upgrade_nobody_takes_the_place_of_an_approver() {
-    let api = TestApi::at_level(Feature::FollowedApprovers.level() - 1, false).await;
-    let mut office = Office::around(api, &policy(BY_OWNER)).await;
-    office.set_owner("c", json!("bob"));
-    let id = office.hold("c").await;
-    office.revoke("bob").await;
-    assert_eq!(office.sweep().await.0, 0);
-    assert_eq!(office.approvers(&id).await, "");
 }
 
 #[tokio::test]

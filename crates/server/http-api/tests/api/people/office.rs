@@ -38,10 +38,7 @@ impl Directory {
 
 impl Office {
     pub(super) async fn open(policy: &str) -> Self {
-        Self::around(TestApi::open().await, policy).await
-    }
-
-    pub(super) async fn around(api: TestApi, policy: &str) -> Self {
+        let api = TestApi::open().await;
         let directory = Arc::new(Mutex::new(Directory::default()));
         let erp = "{kind: http, url: 'https://erp.example', read_only: true}";
         let destinations = json!({ "destinations": { "erp": erp } });

@@ -175,11 +175,3 @@ async fn a_limit_on_records_needs_no_total() {
     approve_rest(&api, &sample, json!({ "total": null })).await.is(201);
     assert_eq!(phase(&api, &[refund(3)]).await, "allowed");
 }
-
-#[tokio::test]
-async fn a_run_cannot_be_approved_while_older_nodes_may_run() {
-    let api = TestApi::at_level(16, false).await;
-    api.put("/v1/policies", &api.admin, refund_policy(&[DAILY])).await.is(200);
-    let sample = submit(&api, None, &[refund(200)]).await;
-    assert_eq!(approve_rest(&api, &sample, json!({})).await.text("error"), "feature_level_too_low");
-}

@@ -2,16 +2,15 @@
 //! covers.
 
 use super::*;
+use crate::old_rows::applied_at;
 
 const STAGING: &str = "kubectl --context staging apply -f web.yaml";
 const PRODUCTION: &str = "kubectl --context production apply -f web.yaml";
 
-async fn holding_all(level: u32) -> TestApi {
-    let api = TestApi::at_level(level, false).await;
+async fn holding_all() -> TestApi {
     let rule = "{require_approval_when: {if: 'true', message: Ask first.}}";
     let gates = format!("gates: [{{name: all, resource: '*', policies: [{rule}]}}]");
-    api.put("/v1/policies", &api.admin, json!({ "policies": { "all": gates } })).await.is(200);
-    api
+    TestApi::policed(&[("all", &gates)]).await
 }
 
 fn call(resource: &str, payload: &Value) -> Value {
@@ -42,7 +41,7 @@ async fn approve_like(api: &TestApi, call: Value) -> TestResponse {
 
 #[tokio::test]
 async fn a_standing_approval_covers_only_the_targets_of_its_sample() {
-    let api = holding_all(types::levels::FEATURE_LEVEL).await;
+    let api = holding_all().await;
     let write = |path, text| call("opencode.write", &json!({ "filePath": path, "content": text }));
     let reply = |path: &str| command(&format!("gh api repos/acme/{path}/replies -f body=Done"));
     let on_server = |line: &str| call("mcp.shell.run", &json!({ "command": line }));
@@ -62,7 +61,7 @@ async fn a_standing_approval_covers_only_the_targets_of_its_sample() {
 
 #[tokio::test]
 async fn the_path_of_another_tool_is_no_part_of_its_kind() {
-    let api = holding_all(types::levels::FEATURE_LEVEL).await;
+    let api = holding_all().await;
     let write = |path| call("mcp.files.write_file", &json!({ "path": path, "content": "Hello" }));
     approve_like(&api, write("/data/notes/a.md")).await.is(201);
     assert_eq!(phase(&api, write("/data/notes/b.md")).await, "allowed");
@@ -70,20 +69,17 @@ async fn the_path_of_another_tool_is_no_part_of_its_kind() {
 
 #[tokio::test]
 async fn a_target_that_is_not_written_out_gets_no_standing_approval() {
-    let api = holding_all(types::levels::FEATURE_LEVEL).await;
+    let api = holding_all().await;
     let refused = approve_like(&api, command("dropdb \"$NAME\"")).await;
     assert!(refused.text("message").contains("does not show what it acts on"), "{}", refused.body);
 }
 
 #[tokio::test]
 async fn an_approval_from_before_level_17_covers_what_it_covered() {
-    let api = holding_all(16).await;
-    approve_like(&api, command(STAGING)).await.is(201);
-    assert_eq!(phase(&api, command(PRODUCTION)).await, "allowed");
-    let waiting = api.post("/v1/intents", &api.agent, command("rm a.db")).await;
-
-    let admin = api.gate.authenticate(&api.admin).unwrap();
-    api.gate.raise_feature_level(&admin, types::levels::FEATURE_LEVEL, None).await.unwrap();
+    let api = holding_all().await;
+    applied_at(&api, 16, approve_like(&api, command(STAGING))).await.is(201);
+    let waiting =
+        applied_at(&api, 16, api.post("/v1/intents", &api.agent, command("rm a.db"))).await;
     assert_eq!(phase(&api, command(PRODUCTION)).await, "allowed");
     assert_eq!(phase(&api, command("kubectl --context staging delete pod a")).await, "held");
 
@@ -102,7 +98,7 @@ async fn an_approval_from_before_level_17_covers_what_it_covered() {
 
 #[tokio::test]
 async fn reviewers_see_the_targets_of_a_kind_and_a_patch_as_a_patch() {
-    let api = holding_all(types::levels::FEATURE_LEVEL).await;
+    let api = holding_all().await;
     for line in [STAGING, STAGING, PRODUCTION] {
         api.submit(command(line)).await;
     }

@@ -57,8 +57,8 @@ pub(crate) enum Ran {
     },
 }
 
-/// What a run that exceeded its ceiling tells the next preview. Below feature level 17, it has only
-/// `tables`, without that name.
+/// What a run that exceeded its ceiling tells the next preview. One that was stored below feature
+/// level 17 has only `tables`, without that name.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Exceeded {
     /// The changed rows by table.
@@ -269,7 +269,7 @@ impl<'r> Run<'r> {
         let other_values = (breaks_rule && reported > 0).then_some(OTHER_VALUES);
         let differs = has_drifted.then_some(OTHER_ROWS).or(other_values);
         if let Some(why) = exceeded.or(differs.map(Into::into)) {
-            return Ok(Ran::OverCeiling { why, measured: self.exceeded(counted) });
+            return Ok(Ran::OverCeiling { why, measured: Self::exceeded(counted) });
         }
         // A trigger that skips a row would do so after every approval, so a snapshot decides.
         if locked.is_some_and(|locked| !locked.are_exactly_written()) {
@@ -385,10 +385,7 @@ impl<'r> Run<'r> {
         })
     }
 
-    fn exceeded(&self, Counted { tables, side_effects, .. }: Counted) -> serde_json::Value {
-        if self.order.effects.is_none() {
-            return json!(tables);
-        }
+    fn exceeded(Counted { tables, side_effects, .. }: Counted) -> serde_json::Value {
         let counts = |one: SideEffect| (one.table, [one.inserted, one.updated, one.deleted]);
         json!(Exceeded { tables, side_effects: side_effects.into_iter().map(counts).collect() })
     }
@@ -475,4 +472,15 @@ fn over_ceiling(changed: &BTreeMap<String, u64>, approved: &[AffectedTable]) -> 
     });
     let exceeded = exceeded.collect::<Vec<_>>().join(", ");
     (!exceeded.is_empty()).then(|| format!("the statement was rolled back: it affects {exceeded}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn measurement_stored_below_level_17_is_read() {
+        let (tables, side_effects) = Exceeded::parse(r#"{"contacts":500}"#);
+        assert_eq!((tables["contacts"], side_effects.len()), (500, 0));
+    }
 }
