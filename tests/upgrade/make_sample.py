@@ -1,11 +1,11 @@
 """Has a released build write a sample of its data, for these tests. Run it once for each release:
 
-    python3 tests/upgrade/make_sample.py "$(scripts/build-commit f03a59e)" \\
-        tests/fixtures/released/data/f03a59e.tar.xz
+    python3 tests/upgrade/make_sample.py "$(scripts/build-commit 48072b32)" \\
+        tests/fixtures/released/data/48072b3.tar.xz
 
 The sample has the data of a node that was killed (snapshot, state, and its whole log), a backup,
 a continuous backup, an archive, and the node's answers. It has no secrets: the data key and the
-admin's key are all zeros. The build must have feature level 17 or a later one.
+admin's key are all zeros. The build must have feature level 18 or a later one.
 """
 
 import contextlib
@@ -83,6 +83,12 @@ gates:
     policies:
       - require_approval: always
       - require_approvals: {from: {by: payload.centre, table: {north: deputy}}, fallback: leads}
+"""
+PURCHASES = """\
+gates:
+  - name: purchases
+    resource: purchases
+    policies: [{require_approval_when: payload.amount > 100, approvers: {group: leads}}]
 """
 # Audit entries move to the archive only in whole tiles.
 TILE_LEAVES = 256
@@ -298,6 +304,22 @@ def intents_in_approved_run(node: Node, agent: str, reviewer: str) -> dict[str, 
     return {"first_of_run": first["intentId"], "rest_of_run": second["intentId"]}
 
 
+def intents_in_job(node: Node, agent: str, people: dict[str, Any]) -> dict[str, str]:
+    """A start of a run, a rule with its own approvers, and a delegation with a start."""
+    node.ask("/v1/policies/purchases", PURCHASES, method="PUT")
+    start = node.ask("/v1/runs/purchases", {"action": "supersede"}, agent)["start"]
+    body = {"resource": "purchases", "run": "purchases", "payload": {"amount": 500}}
+    held = node.ask("/v1/intents", body, agent, **{"Gate-Run-Start": str(start)})
+    assert held["phase"] == "held", held
+    starts_at, until = (
+        time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + days * 86400))
+        for days in [1, 7]
+    )
+    terms = {"to": people["deputy"]["agentId"], "resources": ["purchases"], "until": until}
+    node.ask("/v1/delegations", terms | {"starts_at": starts_at}, people["leads"]["apiKey"])
+    return {"held_in_job": held["intentId"]}
+
+
 def intents_claimed_by_submit(node: Node, agent: str) -> dict[str, str]:
     """An intent that its submit has claimed, in the index of twins."""
     body, claim = call("claimed") | {"join": True}, {"Gate-Claim": "nonce-of-the-sample"}
@@ -434,6 +456,7 @@ def fill(node: Node) -> dict[str, Any]:
     ids |= intents_in_repeat_window(node)
     ids |= intents_in_review(node, agent["apiKey"], people["deputy"]["apiKey"])
     ids |= intents_in_approved_run(node, agent["apiKey"], people["deputy"]["apiKey"])
+    ids |= intents_in_job(node, agent["apiKey"], people)
     ids |= intents_claimed_by_submit(node, agent["apiKey"])
     ids |= intents_in_shadow(node, agent["apiKey"])
     ids |= intents_in_every_phase(node, agent["apiKey"])
