@@ -49,6 +49,8 @@ TEST_JOBS ?= 3
 ANSWERS := $(abspath $(TARGET))/answers.jsonl
 # The tests that would miss heartbeats beside the suites. .config/nextest.toml has the groups.
 CLUSTER_TESTS := group(alone) | group(load) | group(three-nodes)
+# The tests that would make the suites miss their deadlines.
+COMPUTING_TESTS := group(computing)
 CLUSTER_CONTRACT := test_membership
 # LONG=1 adds repetitions, long fault runs and the other agent frameworks.
 LONG ?= $(QGATE_LONG)
@@ -58,7 +60,9 @@ RUST_TESTS = $(NEXTEST) $(if $(LONG),--profile long) $(NEXTEST_FLAGS)
 SUBMAKE_FLAGS := --no-print-directory --keep-going
 
 .PHONY: test test-rust test-crashes test-contract build-tests beside-suites light-tests $(SUITES)
-test: tools-test build ## test every feature once; LONG=1 adds repetitions, long fault runs and all agent frameworks
+test: tools-test build build-tests ## test every feature once; LONG=1 adds repetitions, long fault runs and all agent frameworks
+	@$(STAGE) computing-tests $(RUST_TESTS) --filterset '$(COMPUTING_TESTS)'
+	@$(if $(LONG),$(MAKE) $(SUBMAKE_FLAGS) test-crashes)
 	@echo 'the SDK, MCP and browser suites run beside the Rust tests; each prints its output when it ends'
 	@$(MAKE) $(SUBMAKE_FLAGS) --jobs=$(TEST_JOBS) --output-sync=line --assume-old=build \
 		beside-suites $(SUITES)
@@ -68,14 +72,13 @@ test: tools-test build ## test every feature once; LONG=1 adds repetitions, long
 
 # The output of another make is not held back, so this shows its progress.
 beside-suites:
-	@$(MAKE) $(SUBMAKE_FLAGS) --output-sync=none --assume-old=build light-tests \
-		$(if $(LONG),test-crashes)
+	@$(MAKE) $(SUBMAKE_FLAGS) --output-sync=none light-tests
 
 # The Rust tests that can share the machine, and the contract tests of their answers.
-light-tests: build-tests
+light-tests:
 	@rm -f $(ANSWERS)
 	@QGATE_ANSWERS=$(ANSWERS) $(STAGE) rust-tests $(RUST_TESTS) --status-level slow \
-		--filterset 'not ($(CLUSTER_TESTS))'
+		--filterset 'not ($(COMPUTING_TESTS) | $(CLUSTER_TESTS))'
 	@QGATE_ANSWERS=$(ANSWERS) QGATE_BIN=$(BUILT)/qgate $(STAGE) contract scripts/test-contract \
 		-k 'not $(CLUSTER_CONTRACT)'
 	@$(STAGE) doc-tests cargo test $(BUILD) --doc --quiet
@@ -118,10 +121,10 @@ release-tools:
 release-models: build-long simulator ## check planted bugs in the simulator, random histories and fuzzed inputs
 	@nice -n 19 $(call checks,guarantees planted-bugs fuzz)
 
-release-clusters: build build-tests build-long build-releases ## check the packages and upgrades from older releases, and inject faults and planted bugs into real nodes (as root)
-	@$(call checks,test-old-upgrades test-packages moments undos faults planted-faults)
+release-clusters: build build-tests build-long build-previous ## check the packages and upgrades from the previous release, and inject faults and planted bugs into real nodes (as root)
+	@$(call checks,test-upgrades test-packages moments undos faults planted-faults)
 
-release-clients: build ## run the SDK tests of the releases, other versions of frameworks and clients, real coding agents, an MCP gateway, and new stories
+release-clients: build ## run the SDK tests of the previous release, other versions of frameworks and clients, real coding agents, an MCP gateway, and new stories
 	@$(call checks,test-released-sdks test-frameworks test-proxy-clients test-coding-agents test-gateway stories)
 
 .PHONY: stories test-released-sdks test-frameworks test-proxy-clients test-coding-agents test-gateway
@@ -140,21 +143,19 @@ test-coding-agents: tools-agents build ## test the hook with Codex, Gemini CLI a
 test-gateway: tools-agents build ## test the MCP proxy behind LiteLLM, without a network
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) gateway scripts/$@
 
-test-released-sdks: tools-agents build ## run the SDK tests of each release against today's SDKs
+test-released-sdks: tools-agents build ## run the SDK tests of the previous release against today's SDKs
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) released-sdks scripts/$@
 
 test-frameworks: tools-agents build ## test each adapter with its oldest and its newest framework
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) frameworks scripts/$@
 
-.PHONY: build-releases test-old-upgrades
-build-releases: tools-build
-	@for release in a23f655 7f6b8c5 ed34ae8 f03a59e; do \
-		$(STAGE) build-$$release scripts/build-commit $$release || exit; \
-	done
+.PHONY: build-previous test-upgrades
+build-previous: tools-build
+	@$(STAGE) build-previous scripts/build-commit 48072b32
 
-test-old-upgrades: tools-test-rust tools-agents build build-releases
-	@$(STAGE) old-upgrades $(NEXTEST) --profile release --run-ignored all --test upgrade
-	@QGATE_BIN=$(BUILT)/qgate $(STAGE) old-mcp scripts/test-mcp --released -k 'released or upgrade'
+test-upgrades: tools-test-rust tools-agents build build-previous ## build the previous release, and upgrade its clusters under load
+	@$(STAGE) upgrades $(NEXTEST) --profile release --run-ignored all --test upgrade
+	@QGATE_BIN=$(BUILT)/qgate $(STAGE) upgrade-mcp scripts/test-mcp --released -k 'released or upgrade'
 
 .PHONY: lint tidy clippy rustdoc lint-python lint-javascript lint-shell alerts
 lint: tidy clippy rustdoc lint-python lint-javascript lint-shell alerts docs ## run all linters and type checkers

@@ -1,4 +1,4 @@
-# Builds everything that is released from a tag such as v0.3.0, and attaches it to a draft release.
+# Builds everything that is released from a tag such as v0.4.0, and attaches it to a draft release.
 # It publishes nothing: a maintainer publishes the draft, and no job has credentials for a registry.
 name: Release
 
