@@ -254,15 +254,22 @@ impl Cluster {
         self.restart_with("profile: lan", "profile: regional").await;
     }
 
+    /// Changes the configuration of a node, for its next start.
+    pub fn configure(&self, node: u64, change: impl Fn(String) -> String) {
+        let config = &self.nodes[&node].config;
+        let text = fs::read_to_string(config).expect("its configuration");
+        fs::write(config, change(text)).expect("written");
+    }
+
     /// Restarts all nodes with a part of their configuration replaced.
     pub async fn restart_with(&mut self, old: &str, new: &str) {
         let all = self.ids();
         self.stop(&all);
         for node in &all {
-            let config = &self.nodes[node].config;
-            let text = fs::read_to_string(config).expect("its configuration");
-            assert!(text.contains(old), "{text}");
-            fs::write(config, text.replace(old, new)).expect("written");
+            self.configure(*node, |text| {
+                assert!(text.contains(old), "{text}");
+                text.replace(old, new)
+            });
             self.start_again(*node);
         }
         for node in all {

@@ -11,7 +11,7 @@ use rustix::process::{Signal, kill_process};
 use serde_json::{Value, json};
 
 use super::ports::base_port;
-use super::{DEADLINE, LOOK_EVERY, Process, client_settings, pid, qgate, qgate_as, until};
+use super::{DEADLINE, LOOK_EVERY, Process, client_settings, pid, qgate, until};
 
 /// Allows calls and webhooks to targets on loopback.
 pub const LOOPBACK: &str =
@@ -40,8 +40,6 @@ const LOOK: Duration = Duration::from_secs(30);
 pub struct Node {
     pub home: PathBuf,
     pub http: String,
-    /// The build that it starts and restores with.
-    pub program: PathBuf,
     metrics: String,
     process: Process,
     starts: u32,
@@ -60,11 +58,6 @@ impl Node {
 
     /// The same under a wrapper: `before` is the command that runs the command line after it.
     pub async fn start_under(home: &Path, more: &str, before: &[&str]) -> Self {
-        Self::start_as(Path::new(qgate().get_program()), home, more, before).await
-    }
-
-    /// The same with any build.
-    pub async fn start_as(program: &Path, home: &Path, more: &str, before: &[&str]) -> Self {
         let port = base_port();
         let metrics = format!("127.0.0.1:{}", port + 3);
         let text = format!(
@@ -74,7 +67,7 @@ impl Node {
         );
         fs::write(home.join("node.yaml"), text).unwrap();
         let http = format!("http://127.0.0.1:{port}");
-        let mut process = serve(program, home, 1, before);
+        let mut process = serve(home, 1, before);
         let nobody = client_of(&http, None);
         ready(&nobody, &mut process, home).await;
         let key = fs::read_to_string(home.join("admin.key")).unwrap();
@@ -84,8 +77,8 @@ impl Node {
         let policies = json!({ "policies": { "gates": GATES } });
         admin.put(&["v1", "policies"], &policies).await.unwrap();
         let keys = [reviewer_key, agent_key];
-        let (home, program) = (home.to_owned(), program.to_owned());
-        Self { home, http, program, metrics, process, starts: 1, admin, reviewer, agent, keys }
+        let home = home.to_owned();
+        Self { home, http, metrics, process, starts: 1, admin, reviewer, agent, keys }
     }
 
     /// Restores this node's cluster in another directory, and starts the copy as node `id`.
@@ -98,18 +91,17 @@ impl Node {
         );
         fs::create_dir_all(home).unwrap();
         fs::write(home.join("node.yaml"), text).unwrap();
-        let mut restore = qgate_as(&self.program);
+        let mut restore = qgate();
         restore.args(["cluster", "restore", "--by", "Ada", "--reason", "a test"]).args(options);
         let output = restore.arg("--config").arg(home.join("node.yaml")).output().unwrap();
         assert!(output.status.success(), "{output:?}");
-        let (http, mut process) =
-            (format!("http://127.0.0.1:{port}"), serve(&self.program, home, 1, &[]));
+        let (http, mut process) = (format!("http://127.0.0.1:{port}"), serve(home, 1, &[]));
         ready(&client_of(&http, None), &mut process, home).await;
         let admin_key = fs::read_to_string(self.home.join("admin.key")).unwrap();
         let [admin, reviewer, agent] =
             [admin_key.trim(), &self.keys[0], &self.keys[1]].map(|key| client_of(&http, Some(key)));
-        let (home, keys, program) = (home.to_owned(), self.keys.clone(), self.program.clone());
-        Self { home, http, program, metrics, process, starts: 1, admin, reviewer, agent, keys }
+        let (home, keys) = (home.to_owned(), self.keys.clone());
+        Self { home, http, metrics, process, starts: 1, admin, reviewer, agent, keys }
     }
 
     /// Waits until its continuous backup has everything that it has answered so far.
@@ -167,7 +159,7 @@ impl Node {
 
     pub async fn start_again(&mut self) {
         self.starts += 1;
-        self.process = serve(&self.program, &self.home, self.starts, &[]);
+        self.process = serve(&self.home, self.starts, &[]);
         ready(&client_of(&self.http, None), &mut self.process, &self.home).await;
     }
 
@@ -314,13 +306,13 @@ pub async fn eventually<T, F: Future<Output = Option<T>>>(
     }
 }
 
-fn serve(program: &Path, home: &Path, start: u32, before: &[&str]) -> Process {
+fn serve(home: &Path, start: u32, before: &[&str]) -> Process {
     let log = fs::File::create(log_path(home, start)).unwrap();
     let mut command = match before {
-        [] => qgate_as(program),
+        [] => qgate(),
         [wrapper, rest @ ..] => {
             let mut command = Command::new(wrapper);
-            command.args(rest).arg(program);
+            command.args(rest).arg(qgate().get_program());
             command
         }
     };

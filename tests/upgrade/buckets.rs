@@ -7,10 +7,10 @@ use std::path::Path;
 use client::{Client, Request};
 use serde_json::{Value, json};
 
-use crate::samples::{FOLDER, Sample, assert_has, get, listed};
+use crate::sample::{FOLDER, Sample, assert_has, get, listed};
 
 /// The samples that have a continuous backup and an archive.
-const SAMPLES: &[&str] = &["ed34ae8.tar.xz", "f03a59e.tar.xz"];
+const SAMPLES: &[&str] = &["ed34ae8.tar.xz", "f03a59e.tar.xz", "48072b3.tar.xz"];
 
 /// The intents of the run `archived`, newest first.
 const ARCHIVED: [&str; 2] = ["/intents/archived_blocked", "/intents/archived_succeeded"];
@@ -19,9 +19,9 @@ const ARCHIVED: [&str; 2] = ["/intents/archived_blocked", "/intents/archived_suc
 #[test]
 fn a_continuous_backup_replays_to_the_state_that_the_released_build_found() {
     for name in SAMPLES {
-        let sample = Sample::unpack(&Path::new(FOLDER).join(name), "{id: 1}", "data");
+        let sample = Sample::unpack(&Path::new(FOLDER).join(name), 1, "data");
         let check = ["cluster", "check-backup", "--config", "node.yaml", "--json"];
-        let printed = sample.run(&[&check[..], &["--from", &backup_url(&sample)]].concat());
+        let printed = sample.run(&[&check[..], &["--from", &sample.bucket("continuous")]].concat());
         let checked: Value = serde_json::from_str(&printed).unwrap();
         assert_has(&checked, &sample.expected["continuous_backup"], name);
     }
@@ -30,8 +30,8 @@ fn a_continuous_backup_replays_to_the_state_that_the_released_build_found() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_continuous_backup_is_restored_with_its_archive() {
     for name in SAMPLES {
-        let sample = Sample::unpack(&Path::new(FOLDER).join(name), "{id: 2}", "restored");
-        let url = backup_url(&sample);
+        let sample = Sample::unpack(&Path::new(FOLDER).join(name), 2, "restored");
+        let url = sample.bucket("continuous");
         let restore = ["cluster", "restore", "--config", "node.yaml", "--from", &url];
         sample.run(&[&restore[..], &["--by", "operator", "--reason", "a test"]].concat());
         let (_node, admin) = sample.serve().await;
@@ -48,7 +48,7 @@ async fn a_continuous_backup_is_restored_with_its_archive() {
 #[tokio::test(flavor = "multi_thread")]
 async fn archived_intents_are_read_verified_and_redacted() {
     for name in SAMPLES {
-        let sample = Sample::unpack(&Path::new(FOLDER).join(name), "{id: 1}", "data");
+        let sample = Sample::unpack(&Path::new(FOLDER).join(name), 1, "data");
         let (_node, admin) = sample.serve().await;
         assert_archived(&sample, &admin).await;
 
@@ -66,10 +66,6 @@ async fn archived_intents_are_read_verified_and_redacted() {
         assert!(redacted["payload"].is_null(), "{redacted}");
         sample.verify_audit_log("trusted.txt");
     }
-}
-
-fn backup_url(sample: &Sample) -> String {
-    format!("file://{}", sample.home.path().join("continuous").display())
 }
 
 /// The node lacks these intents, but gives the recorded answers and valid receipts for them.

@@ -1,30 +1,30 @@
-//! `qgate dev` on the data of the released build.
+//! `qgate dev` on the data of the first release.
 
 use std::fs;
 use std::path::Path;
 
-use tempfile::TempDir;
+use types::levels::FEATURE_LEVEL;
 
-use crate::mixed::Build;
-use crate::support::cluster::Cluster;
+use crate::sample::{FOLDER, Sample};
+use crate::support::Dev;
 use crate::support::ports::base_port;
-use crate::support::{Dev, fixture};
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs git history: builds an older release"]
-async fn dev_raises_the_feature_level_only_if_its_policies_need_that() {
-    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/policies");
-    for (policies, expected) in [(fixture(""), Build::Older), (examples, Build::Current)] {
-        let (home, port) = (TempDir::new().unwrap(), base_port());
-        let released = Build::Older.binary();
-        let mut cluster = Cluster::start(&released, home.path(), &fixture(""), 1, port);
-        cluster.stop(&[1]);
-        drop(cluster);
-        // A launcher that is killed leaves it behind.
-        _ = fs::remove_file(home.path().join("dev/dev.json"));
+async fn dev_applies_todays_policies_to_the_data_of_the_first_release() {
+    let sample = Sample::unpack(&Path::new(FOLDER).join("ec99861.tar.xz"), 1, "data");
+    let home = sample.home.path();
+    fs::create_dir_all(home.join("dev/node-1")).unwrap();
+    fs::rename(home.join("data"), home.join("dev/node-1/data")).unwrap();
+    fs::rename(home.join("data.key"), home.join("dev/data.key")).unwrap();
+    fs::write(home.join("dev/node-1/admin.key"), &sample.admin_key).unwrap();
+    // The first line of a signed head ends with the cluster's id.
+    let head = fs::read_to_string(home.join("trusted.txt")).unwrap();
+    let id = head.lines().next().unwrap().rsplit('/').next().unwrap();
+    sample.run(&["cluster", "certificates", "--nodes", "1", "--dir", "dev/ca", "--cluster-id", id]);
 
-        let dev = Dev::start(home.path(), &policies, port);
-        let status = dev.client("/admin_key").get(&["v1", "cluster"]).await.unwrap();
-        assert_eq!(status.body["feature_level"], expected.feature_level());
-    }
+    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/policies");
+    let dev = Dev::start(home, &examples, base_port());
+    let status = dev.client("/admin_key").get(&["v1", "cluster"]).await.unwrap();
+    assert_eq!(status.body["cluster_id"], id);
+    assert_eq!(status.body["feature_level"], FEATURE_LEVEL);
 }

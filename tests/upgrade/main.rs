@@ -1,16 +1,13 @@
-//! Upgrades from the released build: both real binaries in one cluster, and data that it wrote.
+//! Upgrades: the stored data of every release, and clusters that also run the previous release.
 #![cfg(test)]
 
 mod buckets;
-mod commands;
-mod declarations;
 mod dev;
-mod encryption;
-mod mixed;
+mod levels;
+mod previous_release;
 mod replaced;
-mod rolling;
+mod sample;
 mod samples;
-mod snapshots;
 #[path = "../support/mod.rs"]
 mod support;
 mod undo;

@@ -1,30 +1,29 @@
-//! Data and backups that released builds wrote open whole: every answer that `make_sample.py`
-//! recorded is given again. The node's clock is set back to then, so that nothing has expired.
+//! Data and backups that released builds wrote open whole, and serve at the newest feature level
+//! without a manual step: every answer that `make_sample.py` recorded is given again.
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::time::{SystemTime, UNIX_EPOCH};
 
-use client::{Client, Decision, Endpoint, Error, Request, Verdict};
+use client::{Decision, Error, Request, Verdict};
 use cluster_keys::seal::DataKey;
 use replica::{ReplayError, ReplayVerdict};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use types::Feature;
+use types::levels::FEATURE_LEVEL;
 
-use crate::support::node::{NO_BALLAST, eventually};
-use crate::support::ports::base_port;
-use crate::support::{Process, client_settings, faketime_library, log_file, qgate};
-
-pub(crate) const FOLDER: &str =
-    concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/released/data");
+use crate::sample::{FOLDER, HOLD, Sample, assert_has, get, listed};
+use crate::support::node::eventually;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_data_of_a_killed_node_opens() {
     for archive in archives() {
-        let sample = Sample::unpack(&archive, "{id: 1}", "data");
+        let sample = Sample::unpack(&archive, 1, "data");
         let (_node, admin) = sample.serve().await;
+        eventually("the level is the newest", || async {
+            (sample.status(1).await["feature_level"] == FEATURE_LEVEL).then_some(())
+        })
+        .await;
         for (path, then) in sample.expected["answers"].as_object().unwrap() {
             assert_has(&get(&admin, path).await, then, path);
         }
@@ -43,10 +42,11 @@ async fn the_data_of_a_killed_node_opens() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_backup_is_restored() {
     for archive in archives() {
-        let sample = Sample::unpack(&archive, "{id: 2}", "restored");
+        let sample = Sample::unpack(&archive, 2, "restored");
         let restore = ["cluster", "restore", "--config", "node.yaml", "--from", "backup"];
         sample.run(&[&restore[..], &["--by", "operator", "--reason", "a test"]].concat());
         let (_node, admin) = sample.serve().await;
+        assert_eq!(sample.status(2).await["feature_level"], FEATURE_LEVEL);
         for id in sample.expected["in_backup"].as_array().unwrap() {
             sample.assert_restored(&admin, id.as_str().unwrap()).await;
         }
@@ -59,7 +59,7 @@ async fn a_backup_is_restored() {
 fn a_log_replays_to_the_state_that_the_released_build_stored() {
     let mut replayed = 0;
     for archive in archives() {
-        let sample = Sample::unpack(&archive, "{id: 1}", "data");
+        let sample = Sample::unpack(&archive, 1, "data");
         let scratch = TempDir::new().unwrap();
         let key = DataKey::from_hex(&"0".repeat(64)).unwrap();
         let report = match replica::replay(&sample.home.path().join("data"), scratch.path(), &key) {
@@ -77,42 +77,8 @@ fn a_log_replays_to_the_state_that_the_released_build_stored() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn conditions_and_budgets_are_refused_until_the_level_is_raised() {
-    let sample = Sample::unpack(&Path::new(FOLDER).join("a23f655.tar.xz"), "{id: 1}", "data");
-    let (_node, admin) = sample.serve().await;
-    let apply = async |rule: &str| {
-        let gates = format!("gates: [{{name: refunds, resource: refunds, policies: [{rule}]}}]");
-        admin.send(Request::put(&["v1", "policies"], &json!({ "policies": { "p": gates } }))).await
-    };
-    let rules = [
-        ("require_approval_when", "{require_approval_when: payload.amount > 200}"),
-        ("block_when", "{block_when: payload.amount > 200}"),
-        ("require_earlier", "{require_earlier: {resource: orders, within: 1h}}"),
-        ("within", "{require_approval_over: {over: 100, within: 1h}}"),
-        ("budgets", "{budgets: [{name: day, max: 1, within: 1d}]}"),
-    ];
-    for (word, rule) in rules {
-        let Err(Error::Refused(refusal)) = apply(rule).await else { panic!("{rule} is accepted") };
-        let expected = format!(
-            "`{word}` needs feature level 8, and 7 is in force: once every node runs this build, \
-             raise it with `qgate cluster raise-level`"
-        );
-        assert!(refusal.body.to_string().contains(&expected), "{}", refusal.body);
-    }
-
-    sample.run(&["cluster", "raise-level"]);
-    for (_, rule) in rules {
-        apply(rule).await.expect(rule);
-    }
-    for (order, verdict) in [(1, Verdict::Allowed), (2, Verdict::Held)] {
-        let refund = json!({ "resource": "refunds", "payload": { "order": order } });
-        assert_eq!(admin.submit(&refund, None).await.unwrap().verdict, verdict);
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn budgets_continue_with_what_the_released_build_booked() {
-    let sample = Sample::unpack(&Path::new(FOLDER).join("595eaeb.tar.xz"), "{id: 1}", "data");
+    let sample = Sample::unpack(&Path::new(FOLDER).join("595eaeb.tar.xz"), 1, "data");
     let (_node, admin) = sample.serve().await;
     admin.approve(sample.text("/intents/held_by_condition"), &Decision::default()).await.unwrap();
     // Each of the two has now used 250 of 300.
@@ -126,23 +92,16 @@ async fn budgets_continue_with_what_the_released_build_booked() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_older_standing_approval_for_a_statement_is_outdated_once_the_level_is_raised() {
-    let sample = Sample::unpack(&Path::new(FOLDER).join("fa8cf77.tar.xz"), "{id: 1}", "data");
+async fn an_older_standing_approval_for_a_statement_is_outdated() {
+    let mut sample = Sample::unpack(&Path::new(FOLDER).join("fa8cf77.tar.xz"), 1, "data");
     let (_node, admin) = sample.serve().await;
     let intent = get(&admin, &format!("/v1/intents/{}", sample.text("/intents/statement"))).await;
     let rotate = ["v1", "agents", intent["sender_agent_id"].as_str().unwrap(), "rotate-key"];
     let key = admin.send(Request::post(&rotate, &json!({}))).await.unwrap();
-    let settings = client_settings(Endpoint::list(&sample.endpoint).unwrap());
-    let agent = Client::new(settings.with_key(key.text("apiKey").unwrap())).unwrap();
-    let verdict = async |table: &str| {
-        let payload = json!({ "sql": format!("DELETE FROM {table} WHERE id = 2") });
-        let intent = json!({ "resource": "tools", "payload": payload });
-        agent.submit(&intent, None).await.unwrap().verdict
-    };
-    assert_eq!(verdict("tmp_import").await, Verdict::Allowed);
-
-    sample.run(&["cluster", "raise-level"]);
-    assert_eq!(verdict("invoices").await, Verdict::Held);
+    sample.admin_key = key.text("apiKey").unwrap().to_owned();
+    let payload = json!({ "sql": "DELETE FROM invoices WHERE id = 2" });
+    let intent = json!({ "resource": "tools", "payload": payload });
+    assert_eq!(sample.admin(&[1]).submit(&intent, None).await.unwrap().verdict, Verdict::Held);
     let all = get(&admin, "/v1/standing-approvals").await;
     for one in all["standing_approvals"].as_array().unwrap() {
         assert_eq!(one["outdated"], one["resource"] == "tools", "{one}");
@@ -151,26 +110,27 @@ async fn an_older_standing_approval_for_a_statement_is_outdated_once_the_level_i
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_released_cluster_gets_a_new_data_key_and_a_new_admin() {
-    let mut sample = Sample::unpack(&Path::new(FOLDER).join("7f6b8c5.tar.xz"), "{id: 1}", "data");
+    let mut sample = Sample::unpack(&Path::new(FOLDER).join("7f6b8c5.tar.xz"), 1, "data");
     let keys = ["0", "7"].map(|digit| digit.repeat(64)).join("\n");
     fs::write(sample.home.path().join("data.key"), keys).unwrap();
-    let (_node, admin) = sample.serve().await;
-    let mut recover = qgate();
-    recover.args(["cluster", "recover-admin", "--config", "node.yaml", "--by", "Ada"]);
-    recover.args(["--raise-level", "--output", "json"]).current_dir(&sample.home);
-    let output = recover.output().unwrap();
-    assert!(output.status.success(), "{output:?}");
-    let created: Value = serde_json::from_slice(&output.stdout).unwrap();
+    sample.configure(1, |text| format!("{text}cluster: {{{HOLD}}}\n"));
+    let _node = sample.start(1);
+    sample.warning(1, "feature_level_too_low", "raise the level").await;
+    let recover = ["cluster", "recover-admin", "--config", "node.yaml", "--by", "Ada", "--json"];
+    let refused = sample.try_at(1, &recover);
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("--raise-level"), "{refused:?}");
+    let created = sample.run(&[&recover[..], &["--raise-level"]].concat());
+    let created: Value = serde_json::from_str(&created).unwrap();
     sample.admin_key = created["api_key"].as_str().unwrap().to_owned();
-    let level = get(&admin, "/v1/cluster").await["feature_level"].take();
-    assert_eq!(level, Feature::AdminRecovery.level());
+    assert_eq!(sample.status(1).await["feature_level"], Feature::AdminRecovery.level());
+    sample.run(&["cluster", "raise-level"]);
     sample.run(&["cluster", "rotate-storage-keys"]);
     sample.verify_audit_log("trusted.txt");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn repeat_windows_indexes_and_kept_states_of_the_released_build_still_work() {
-    let sample = Sample::unpack(&Path::new(FOLDER).join("ed34ae8.tar.xz"), "{id: 1}", "data");
+    let sample = Sample::unpack(&Path::new(FOLDER).join("ed34ae8.tar.xz"), 1, "data");
     let (_node, admin) = sample.serve().await;
     let repeat = Request::post(&["v1", "intents"], &sample.expected["repeated"]);
     let Err(Error::Refused(refusal)) = admin.send(repeat.query("repeat_window", "1h")).await else {
@@ -200,135 +160,4 @@ fn archives() -> Vec<PathBuf> {
     let all: Vec<_> = fs::read_dir(FOLDER).unwrap().map(|entry| entry.unwrap().path()).collect();
     assert!(!all.is_empty(), "no samples in {FOLDER}");
     all
-}
-
-pub(crate) struct Sample {
-    pub(crate) home: TempDir,
-    endpoint: String,
-    /// Of samples, as their data key: all zeros.
-    admin_key: String,
-    pub(crate) expected: Value,
-}
-
-impl Sample {
-    pub(crate) fn unpack(archive: &Path, node: &str, data_dir: &str) -> Self {
-        let home = TempDir::new().unwrap();
-        let unpacked = Command::new("tar").arg("-xf").arg(archive).current_dir(&home).status();
-        assert!(unpacked.unwrap().success(), "{}", archive.display());
-        let address = format!("127.0.0.1:{}", base_port());
-        let bucket = home.path().join("archive");
-        let section = if bucket.exists() {
-            format!("archive: {{bucket: {{url: \"file://{}\"}}}}\n", bucket.display())
-        } else {
-            String::new()
-        };
-        let config = format!(
-            "node: {node}\ndata_dir: {data_dir}\nhttp: {{listen: \"{address}\"}}\n\
-             {NO_BALLAST}{section}"
-        );
-        fs::write(home.path().join("node.yaml"), config).unwrap();
-        fs::write(home.path().join("data.key"), "0".repeat(64)).unwrap();
-        let expected = fs::read(home.path().join("expected.json")).unwrap();
-        Self {
-            endpoint: format!("http://{address}"),
-            admin_key: format!("gate_sk_{}", "0".repeat(48)),
-            expected: serde_json::from_slice(&expected).unwrap(),
-            home,
-        }
-    }
-
-    pub(crate) fn text(&self, pointer: &str) -> &str {
-        self.expected.pointer(pointer).and_then(Value::as_str).expect(pointer)
-    }
-
-    fn qgate(&self) -> Command {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
-        let offset = self.expected["made_at"].as_i64().unwrap() - i64::try_from(now).unwrap();
-        let mut command = qgate();
-        command.env("LD_PRELOAD", faketime_library());
-        command.env("FAKETIME", format!("{offset:+}"));
-        command.envs([("FAKETIME_DONT_FAKE_MONOTONIC", "1"), ("FAKETIME_DISABLE_SHM", "1")]);
-        command.env("QGATE_ENDPOINT", &self.endpoint).env("QGATE_API_KEY", &self.admin_key);
-        command.current_dir(&self.home);
-        command
-    }
-
-    /// Runs a command that must succeed, and returns what it printed.
-    pub(crate) fn run(&self, words: &[&str]) -> String {
-        let output = self.qgate().args(words).output().unwrap();
-        assert!(output.status.success(), "{words:?}: {output:?}");
-        String::from_utf8(output.stdout).unwrap()
-    }
-
-    pub(crate) async fn serve(&self) -> (Process, Client) {
-        let mut serve = self.qgate();
-        serve.args(["serve", "--config", "node.yaml"]).stdout(Stdio::null());
-        let mut node = Process::start(serve.stderr(log_file(self.home.path(), "serve.log")));
-        let settings = client_settings(Endpoint::list(&self.endpoint).unwrap());
-        let admin = Client::new(settings.with_key(&self.admin_key)).unwrap();
-        eventually("the node is ready", || {
-            let log = || fs::read_to_string(self.home.path().join("serve.log")).unwrap();
-            assert!(node.0.try_wait().unwrap().is_none(), "{}", log());
-            async { admin.send(Request::get(&["readyz"]).anonymous()).await.ok() }
-        })
-        .await;
-        (node, admin)
-    }
-
-    /// A restore keeps an intent, and puts it in doubt if it may have run since.
-    pub(crate) async fn assert_restored(&self, admin: &Client, id: &str) {
-        let path = format!("/v1/intents/{id}");
-        let (now, then) = (get(admin, &path).await, &self.expected["answers"][&path]);
-        assert_eq!(now["payload_hash"], then["payload_hash"], "{path}");
-        let phase = if then["phase"] == "allowed" { &json!("in_doubt") } else { &then["phase"] };
-        assert_eq!(&now["phase"], phase, "{path}");
-    }
-
-    /// The log must continue a head that the released build signed.
-    pub(crate) fn verify_audit_log(&self, trusted: &str) {
-        self.run(&["audit", "export", "--out", "audit.txt"]);
-        self.run(&["audit", "keys", "--out", "keys.txt"]);
-        let path = |name| self.home.path().join(name);
-        assert!(path(trusted).exists());
-        let files = verify::Files {
-            file: path("audit.txt"),
-            keys: path("keys.txt"),
-            witnesses: None,
-            trusted: Some(path(trusted)),
-        };
-        verify::check(&files).unwrap();
-    }
-}
-
-/// The ids in a list of intents.
-pub(crate) async fn listed(client: &Client, list: Request) -> Vec<String> {
-    let body = client.send(list).await.unwrap().body;
-    let id = |row: &Value| row["id"].as_str().unwrap().to_owned();
-    body["intents"].as_array().unwrap().iter().map(id).collect()
-}
-
-pub(crate) async fn get(client: &Client, path: &str) -> Value {
-    client.get(&path.split('/').skip(1).collect::<Vec<_>>()).await.expect(path).body
-}
-
-/// Fields may have been added since; none is missing or differs. Key fields are not stored: each
-/// build picks them from the payload, which is compared itself.
-pub(crate) fn assert_has(now: &Value, then: &Value, place: &str) {
-    match (now, then) {
-        (Value::Object(now), Value::Object(then)) => {
-            for (name, then) in then {
-                let place = format!("{place}.{name}");
-                let now = now.get(name).expect(&place);
-                if name != "key_fields" {
-                    assert_has(now, then, &place);
-                }
-            }
-        }
-        (Value::Array(now), Value::Array(then)) if now.len() == then.len() => {
-            for (number, (now, then)) in now.iter().zip(then).enumerate() {
-                assert_has(now, then, &format!("{place}[{number}]"));
-            }
-        }
-        _ => assert_eq!(now, then, "{place}"),
-    }
 }

@@ -1,5 +1,4 @@
-//! The steps of docs/guides/operate/operations.md under load: forward, back, forward again, and the
-//! new level.
+//! The steps of docs/guides/operate/operations.md under load, with and without a way back.
 //! No request of a client that retries by key fails, and nothing is lost or doubled.
 
 use std::process::{Command, Output};
@@ -8,12 +7,13 @@ use std::time::Duration;
 use client::{Decision, Verdict};
 use serde_json::json;
 use tempfile::TempDir;
+use types::levels::{FEATURE_LEVEL, OLDEST_SERVING_LEVEL};
 
-use crate::mixed::{Build, check, released_cluster, start_as};
+use super::{Build, HOLDER, check, released_cluster, start_as};
+use crate::sample::HOLD;
 use crate::support::cluster::Cluster;
 use crate::support::load::Load;
 use crate::support::node::eventually;
-use crate::support::operator::caught_up;
 use crate::support::shown;
 
 /// Clients, with two concurrent keys each; they begin at different nodes.
@@ -27,84 +27,76 @@ const RECORDS: usize = 101;
 struct Upgrade {
     cluster: Cluster,
     load: Load,
-    /// Whether the current build has a feature level that the old one lacks.
-    has_new_level: bool,
     /// Intents that were held before a node changed its build, and carried out by it afterwards.
     approved: Vec<String>,
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs git history: builds the latest release"]
-async fn a_cluster_is_upgraded_under_load_and_can_go_back_until_its_level_is_raised() {
-    upgrade_from(Build::Released).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs git history: builds an older release"]
-async fn a_cluster_of_the_older_release_with_level_16_is_upgraded_under_load() {
-    upgrade_from(Build::Level16).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs git history: builds an older release"]
-async fn a_cluster_of_the_older_release_with_level_15_is_upgraded_under_load() {
-    upgrade_from(Build::Level15).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs git history: builds an older release"]
-async fn a_cluster_of_an_older_release_is_upgraded_under_load() {
-    upgrade_from(Build::Older).await;
-}
-
-async fn upgrade_from(old: Build) {
-    let release = old.release().unwrap();
-    let has_new_level = old.feature_level() < Build::Current.feature_level();
+#[ignore = "needs git history: builds the previous release"]
+async fn a_cluster_is_upgraded_under_load_and_raises_its_level_by_itself() {
     let home = TempDir::new().unwrap();
-    let cluster = released_cluster(&home, old);
-    let load = Load::start(cluster.pairs(PAIRS), EVERY);
-    let mut upgrade = Upgrade { cluster, load, has_new_level, approved: Vec::new() };
-    for build in [Build::Current, old, Build::Current] {
+    let mut upgrade = Upgrade::start(&home);
+    upgrade.roll(Build::Current).await;
+    upgrade.finish().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs git history: builds the previous release"]
+async fn one_node_holds_the_level_so_that_a_cluster_can_go_back_under_load() {
+    let home = TempDir::new().unwrap();
+    let mut upgrade = Upgrade::start(&home);
+    for build in [Build::Held, Build::Released, Build::Held] {
         upgrade.roll(build).await;
     }
-    let Upgrade { mut cluster, load, approved, .. } = upgrade;
-
-    let node = cluster.follower().await;
-    assert_eq!(level(&cluster, node).await, old.feature_level());
+    let status = upgrade.cluster.expect_status(upgrade.cluster.leader().await).await;
+    assert_eq!(status["feature_level"], OLDEST_SERVING_LEVEL);
+    let mut warnings = status["warnings"].as_array().unwrap().iter();
+    let held = warnings.find(|warning| warning["code"] == "feature_level_behind").unwrap();
+    assert_eq!(held["node"], HOLDER);
     eventually("the level is raised", || async {
-        raise_level(&cluster, node).status.success().then_some(())
+        raise_level(&upgrade.cluster, HOLDER).status.success().then_some(())
     })
     .await;
-    load.answers(ANSWERS).await;
-    caught_up(&cluster, node).await;
-    assert_eq!(level(&cluster, node).await, Build::Current.feature_level());
-
-    cluster.stop(&[node]);
-    if has_new_level {
-        cluster.use_gate(&old.binary());
-        cluster.start_again(node);
-        let (code, log) = cluster.ended(node);
-        assert!(code == Some(1) && log.contains(release.refusal), "at its start: {code:?}: {log}");
-    } else {
-        // Nothing was raised, so the way back is still open.
-        start_as(&mut cluster, node, old).await;
-        cluster.stop(&[node]);
-    }
-    start_as(&mut cluster, node, Build::Current).await;
-    load.answers(ANSWERS).await;
-
-    let mut asked = load.stop().await;
-    check(&cluster, &mut asked, &approved).await;
-    for id in &approved {
-        let intent = cluster.client("/agent_key", 0).intent(id).await.unwrap();
-        assert_eq!(intent.text("phase"), Some("succeeded"), "{}", intent.body);
-    }
-    let from = release.commit;
-    shown(&format!("{} keys over three changes of build, from {from}: 0 failed", asked.len()));
-    cluster.stop(&cluster.ids());
+    upgrade.finish().await;
 }
 
 impl Upgrade {
+    fn start(home: &TempDir) -> Self {
+        let cluster = released_cluster(home);
+        let load = Load::start(cluster.pairs(PAIRS), EVERY);
+        Self { cluster, load, approved: Vec::new() }
+    }
+
+    /// Expects the newest level, which the previous release refuses, and checks every answer.
+    async fn finish(self) {
+        let Self { mut cluster, load, approved } = self;
+        let node = cluster.follower().await;
+        eventually("the level is the newest", || async {
+            (cluster.status(node).await?["feature_level"] == FEATURE_LEVEL).then_some(())
+        })
+        .await;
+        load.answers(ANSWERS).await;
+
+        cluster.stop(&[node]);
+        cluster.configure(node, |text| text.replace(HOLD, ""));
+        cluster.use_gate(&Build::Released.binary());
+        cluster.start_again(node);
+        let (code, log) = cluster.ended(node);
+        let refusal = format!("this build knows {OLDEST_SERVING_LEVEL}; run a newer one");
+        assert!(code == Some(1) && log.contains(&refusal), "at its start: {code:?}: {log}");
+        start_as(&mut cluster, node, Build::Current).await;
+        load.answers(ANSWERS).await;
+
+        let mut asked = load.stop().await;
+        check(&cluster, &mut asked, &approved).await;
+        for id in &approved {
+            let intent = cluster.client("/agent_key", 0).intent(id).await.unwrap();
+            assert_eq!(intent.text("phase"), Some("succeeded"), "{}", intent.body);
+        }
+        shown(&format!("{} keys over {} restarts: 0 failed", asked.len(), approved.len()));
+        cluster.stop(&cluster.ids());
+    }
+
     /// One node after the other, the leader last.
     async fn roll(&mut self, build: Build) {
         let mut left = self.cluster.ids();
@@ -117,7 +109,7 @@ impl Upgrade {
             start_as(&mut self.cluster, node, build).await;
             self.carry_out(node, held).await;
             self.load.answers(ANSWERS).await;
-            if self.has_new_level && build == Build::Current && !left.is_empty() {
+            if build != Build::Released && !left.is_empty() {
                 let early = raise_level(&self.cluster, node);
                 assert!(!early.status.success(), "nodes {left:?} are old: {early:?}");
             }
@@ -150,15 +142,9 @@ fn place(node: u64) -> usize {
     usize::try_from(node - 1).unwrap()
 }
 
-pub(crate) fn raise_level(cluster: &Cluster, node: u64) -> Output {
+fn raise_level(cluster: &Cluster, node: u64) -> Output {
     let mut command = Command::new(Build::Current.binary());
     command.env("QGATE_ENDPOINT", cluster.text(&format!("/nodes/{}/http", place(node))));
     command.env("QGATE_API_KEY", cluster.text("/admin_key"));
     command.args(["cluster", "raise-level"]).output().unwrap()
-}
-
-/// The level in force.
-async fn level(cluster: &Cluster, node: u64) -> u32 {
-    let status = cluster.expect_status(node).await;
-    u32::try_from(status["feature_level"].as_u64().unwrap()).unwrap()
 }

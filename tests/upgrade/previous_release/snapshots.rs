@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tempfile::TempDir;
 
-use crate::mixed::{Build, check, released_cluster, start_as};
+use super::{Build, check, released_cluster, start_as};
 use crate::support::cluster::Cluster;
 use crate::support::load::Load;
 use crate::support::node::eventually;
@@ -18,32 +18,10 @@ const LATE: u64 = 3;
 const OTHERS: [u64; 2] = [1, 2];
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs git history: builds the latest release"]
+#[ignore = "needs git history: builds the previous release"]
 async fn each_build_installs_a_snapshot_of_the_other() {
-    exchange_snapshots(Build::Released).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs git history: builds an older release"]
-async fn snapshots_are_exchanged_with_the_older_release_with_level_16() {
-    exchange_snapshots(Build::Level16).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs git history: builds an older release"]
-async fn snapshots_are_exchanged_with_the_older_release_with_level_15() {
-    exchange_snapshots(Build::Level15).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs git history: builds an older release"]
-async fn snapshots_are_exchanged_with_an_older_release() {
-    exchange_snapshots(Build::Older).await;
-}
-
-async fn exchange_snapshots(old: Build) {
     let home = TempDir::new().unwrap();
-    let mut cluster = released_cluster(&home, old);
+    let mut cluster = released_cluster(&home);
     let short =
         format!("profile: lan\n  snapshot_entries: {ENTRIES}\n  log_kept_entries: {ENTRIES}");
     cluster.restart_with("profile: lan", &short).await;
@@ -53,9 +31,9 @@ async fn exchange_snapshots(old: Build) {
     return_late(&mut cluster, &load, Build::Current).await;
     for other in OTHERS {
         cluster.stop(&[other]);
-        start_as(&mut cluster, other, Build::Current).await;
+        start_as(&mut cluster, other, Build::Held).await;
     }
-    return_late(&mut cluster, &load, old).await;
+    return_late(&mut cluster, &load, Build::Released).await;
 
     check(&cluster, &mut load.stop().await, &[]).await;
     cluster.stop(&cluster.ids());
