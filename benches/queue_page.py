@@ -1,7 +1,7 @@
-"""How long the first page of a long review queue takes, compared with release 0.2.0.
+"""How long the first page of a long review queue takes, compared with the previous release.
 
     python3 benches/queue_page.py --gate "$(scripts/build-commit "$(git rev-parse HEAD)")" \\
-        --release "$(scripts/build-commit f03a59e)"
+        --release "$(scripts/build-commit 48072b32)"
 
 Each build gets one node with the same held and previewed changes of a price. The builds then start
 in turn. Each run requests the page once after the start, and again after each of three rejections.
@@ -82,7 +82,7 @@ def run(gate: DevGate, page: str, held: list[str]) -> tuple[float, float]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--gate", required=True, type=Path, help="the qgate program")
-    parser.add_argument("--release", required=True, type=Path, help="that of release 0.2.0")
+    parser.add_argument("--release", required=True, type=Path, help="that of the release")
     parser.add_argument("--held", type=int, default=10_000, help="intents in the queue")
     parser.add_argument("--runs", type=int, default=21, help="starts of each build, at most 66")
     options = parser.parse_args()

@@ -72,6 +72,8 @@ cluster:
   # join:
   #   ask: {1: "10.0.1.10:4002"}
   #   token_file: /etc/quorum-gate/join.token
+  # Keeps a way back to the previous release after an upgrade, until `qgate cluster raise-level`.
+  # hold_feature_level: true
   # Bandwidth limit of snapshots that are sent to other nodes.
   snapshot_bytes_per_second: 20000000
   # A snapshot is created after this many entries, and this many stay in the log after it for nodes

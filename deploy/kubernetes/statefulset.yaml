@@ -49,7 +49,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: "quorum-gate"}
       containers:
         - name: qgate
-          image: "registry.example/quorum-gate:0.3.0"
+          image: "registry.example/quorum-gate:0.4.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -15,7 +15,7 @@ use tokio::sync::watch;
 use types::{Feature, NodeId};
 
 use crate::cluster::{Cluster, HTTP_PORT, NODES, RESTORED_NODE};
-use crate::encryption::Operator;
+use crate::encryption::{self, Operator};
 
 pub(crate) fn start_all(sim: &mut turmoil::Sim<'_>, cluster: &Rc<Cluster>, operator: Operator) {
     for id in NODES {
@@ -50,6 +50,9 @@ pub(crate) async fn run(id: u64, cluster: Rc<Cluster>, operator: Operator) -> tu
     tokio::spawn(cluster.clocks.clone().check(id, gate.clone()));
     if id == 1 {
         bootstrap(&cluster, &replica, &gate, operator).await?;
+    }
+    if operator.upgrades {
+        tokio::spawn(encryption::upgrade(gate.clone()));
     }
     if let Some(archive) = &cluster.archive {
         // A restored cluster would only export the same entries again.
@@ -114,6 +117,7 @@ async fn bootstrap(
     let cluster_id = gate.log().status().cluster_id;
     if operator.upgrades {
         gate.bootstrap_at(Feature::Encryption.level() - 1, &cluster_id, &cluster.admin_key).await?;
+        cluster.count(|counts| counts.upgrades += 1);
     } else {
         gate.bootstrap(&cluster_id, &cluster.admin_key).await?;
     }

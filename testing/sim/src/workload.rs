@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 pub(crate) use crate::cluster::now;
 use crate::cluster::{Cluster, NODES, TARGET, TARGET_PORT};
-use crate::encryption::Operator;
+use crate::encryption::{self, Operator};
 use crate::http::{self, AGAIN, SimResponse};
 use crate::{changes, freezing, guarded, jobs, judge, mistakes, notes, one_way, refunds};
 
@@ -97,10 +97,9 @@ async fn run_clients(cluster: Rc<Cluster>, seed: u64) -> turmoil::Result {
             read(&cluster, &key, node, rest).await;
         }));
     }
-    let operator = Operator::of(seed);
-    if operator.is_in_run() {
+    if Operator::of(seed).rotates {
         let cluster = cluster.clone();
-        asking.push(tokio::task::spawn_local(async move { operator.work(&cluster).await }));
+        asking.push(tokio::task::spawn_local(async move { encryption::rotate(&cluster).await }));
     }
     if guarded::are_in_run(seed) {
         let (cluster, keys) = (cluster.clone(), keys.clone());

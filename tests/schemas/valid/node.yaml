@@ -41,6 +41,7 @@ cluster:
   profile: regional
   initialise: true
   ask_first: {2: "localhost:4012"}
+  hold_feature_level: true
   snapshot_bytes_per_second: 1000000
   snapshot_entries: 1000
   log_kept_entries: 1000

@@ -90,6 +90,7 @@ pub(crate) fn replica_config(
         Profile::Regional => replica::Profile::Regional,
         Profile::Global => replica::Profile::Global,
     };
+    replica.holds_level = config.cluster.hold_feature_level;
     replica.joins_as_learner = config.cluster.join.as_ref().is_some_and(|join| join.learner);
     replica.begin = match &config.cluster.join {
         Some(join) => match join_plan(join, data_key) {

@@ -17,7 +17,6 @@ use replica::{
     restore_cluster, restore_from_bucket,
 };
 use serde_json::{Value, json};
-use types::Feature;
 
 use crate::archive_check;
 use crate::bucket_backup::{self, on_own_runtime, reporter, time_text};
@@ -178,19 +177,10 @@ impl NewNode {
             "data that was redacted after {} is back; repeat those erasures",
             time_text(restored.last_time)
         ));
-        let level = restored.feature_level;
-        if !Feature::Precaution.is_on_at(level) {
-            note(&format!(
-                "warning: at feature level {level}, a retry of a lost request can write twice; run \
-                 `qgate cluster raise-level` before agents reconnect, and tell reviewers that \
-                 held intents may already have been carried out"
-            ));
-        } else {
-            note(
-                "intents with an idempotency key, a deduplication rule or a budget can be held for \
-                 review until the precaution expires, or you run `qgate cluster end-precaution`",
-            );
-        }
+        note(
+            "intents with an idempotency key, a deduplication rule or a budget can be held for \
+             review until the precaution expires, or you run `qgate cluster end-precaution`",
+        );
     }
 }
 

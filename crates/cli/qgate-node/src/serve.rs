@@ -264,9 +264,12 @@ impl Node {
             witnesses: outward.witness_keys(),
         };
         let gate = Gate::new(replica.clone(), id, settings);
+        tasks.push(tokio::spawn(gate.clone().run_upgrade()));
         tasks.push(match archiving {
-            Some(settings) => tokio::spawn(archive::Archiver::new(gate.clone(), settings).run()),
-            None => tokio::spawn(archive::watch_unconfigured(gate.clone())),
+            Some(settings) => {
+                once_serving(&gate, archive::Archiver::new(gate.clone(), settings).run())
+            }
+            None => once_serving(&gate, archive::watch_unconfigured(gate.clone())),
         });
         let (client, secrets) = outward.client();
         let drain = Duration::from_secs(config.executor_drain_seconds);
@@ -274,17 +277,18 @@ impl Node {
             Arc::new(executor::Context { drain, ..executor::Context::new(client, secrets) });
         tasks.push(tokio::spawn(lookups::install(&gate, Lookups::new(calls.clone()))));
         let stopping = watch::Sender::new(false);
-        tasks.push(tokio::spawn(gate::run_tick(gate.clone(), told_to(stopping.subscribe()))));
+        tasks
+            .push(once_serving(&gate, gate::run_tick(gate.clone(), told_to(stopping.subscribe()))));
         tasks.push(tokio::spawn(gate.clone().run_watch()));
-        tasks.push(tokio::spawn(gate::run_lookup_retries(gate.clone())));
-        tasks.push(tokio::spawn(gate::run_sweeps(gate.clone())));
-        tasks.push(tokio::spawn(gate::undo::run_undos(gate.clone())));
+        tasks.push(once_serving(&gate, gate::run_lookup_retries(gate.clone())));
+        tasks.push(once_serving(&gate, gate::run_sweeps(gate.clone())));
+        tasks.push(once_serving(&gate, gate::undo::run_undos(gate.clone())));
         if traces::is_enabled() {
             tasks.push(tokio::spawn(gate::run_hold_spans(gate.clone())));
         }
         let key = audit_key::load(&config.data_dir)?;
         let stop = told_to(stopping.subscribe());
-        tasks.push(tokio::spawn(gate::run_checkpoints(gate.clone(), key, stop)));
+        tasks.push(once_serving(&gate, gate::run_checkpoints(gate.clone(), key, stop)));
         Ok(Self {
             id: config.node.id,
             replica,
@@ -449,6 +453,18 @@ impl Node {
             let _ = task.await;
         }
     }
+}
+
+/// Starts a task that proposes commands, as soon as the feature level lets this node serve.
+fn once_serving(
+    gate: &Arc<Gate>,
+    task: impl Future<Output = ()> + Send + 'static,
+) -> JoinHandle<()> {
+    let gate = gate.clone();
+    tokio::spawn(async move {
+        gate.until_serving().await;
+        task.await;
+    })
 }
 
 /// True if there is data already. A node that may not create a cluster needs some.

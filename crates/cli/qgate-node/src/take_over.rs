@@ -22,7 +22,7 @@ pub(crate) struct TakeOver {
 }
 
 impl TakeOver {
-    /// Runs a task once the cluster is in production, unless the node stops first.
+    /// Runs a task once this node serves a cluster in production, unless the node stops first.
     pub(crate) async fn then(self, task: impl Future<Output = ()>) {
         tokio::select! {
             () = self.in_production() => {}
@@ -47,6 +47,7 @@ impl TakeOver {
     }
 
     async fn in_production(&self) {
+        self.gate.until_serving().await;
         let (mut wakeups, mut was_copy) = (self.gate.wakeups(PAUSE), false);
         loop {
             match self.gate.look(|state, _| Ok(query::cluster_mode(state)?)) {

@@ -138,13 +138,6 @@ fn text_fields(count: usize, field: &dyn Fn(usize) -> (&'static str, Option<Stri
     layout::fields(&fields, terminal_width(0))
 }
 
-/// Leaves a column without values, because the gate is too old to send them.
-pub fn without_values<T>(columns: &mut [Column<T>], title: &str) {
-    for column in columns.iter_mut().filter(|column| column.0 == title) {
-        column.1 = |_| None;
-    }
-}
-
 /// A table that fits the terminal. In a pipe, it has a line for each row.
 pub fn table_of<T>(rows: &[T], columns: &[Column<T>]) -> String {
     table_within(rows, columns, terminal_width(0))

@@ -61,9 +61,6 @@ pub enum ProposeError {
          new is accepted; decisions, reports and reads continue; ask an operator to free space"
     )]
     DiskFull,
-    /// Nothing happened: the cluster is replaced, and its feature level is too low to record that.
-    #[error("another cluster has replaced this one; send requests to that cluster")]
-    Replaced,
 }
 
 /// Which nodes may propose a command.
@@ -197,6 +194,14 @@ pub struct Status {
     pub warnings: Vec<Warning>,
 }
 
+impl Status {
+    /// The recent status of a member, which may be this node; `None` if it does not answer.
+    #[must_use]
+    pub fn seen<'s>(&'s self, member: &'s Member) -> Option<&'s PeerStatus> {
+        if member.node == self.node { self.own.as_ref() } else { member.seen.as_ref() }
+    }
+}
+
 /// How current the continuous backup is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BackupStatus {
@@ -266,6 +271,8 @@ pub struct PeerStatus {
     pub disk_size_bytes: u64,
     /// The highest feature level that its build supports.
     pub feature_level: u32,
+    /// Its configuration keeps the cluster from raising the feature level by itself.
+    pub holds_level: bool,
     /// It is in service.
     pub healthy: bool,
     /// It has lacked a leader, or an entry that another node has applied, for too long.
@@ -294,12 +301,7 @@ pub trait Examiner: Send + Sync {
 
 /// Why another node's [`Examiner`] gave no results.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ExamineError {
-    /// The node runs a release that has none.
-    OlderRelease,
-    /// The node is unreachable or has refused, for this reason.
-    Failed(String),
-}
+pub struct ExamineError(pub String);
 
 /// The replicated log and the state that it produces.
 pub trait Log: Send + Sync + 'static {
@@ -402,7 +404,7 @@ pub trait Log: Send + Sync + 'static {
         _node: NodeId,
         _request: Vec<u8>,
     ) -> BoxFuture<'_, Result<Vec<u8>, ExamineError>> {
-        Box::pin(std::future::ready(Err(ExamineError::Failed("this log has no peers".into()))))
+        Box::pin(std::future::ready(Err(ExamineError("this log has no peers".into()))))
     }
 
     /// No restore from the continuous backup can give a state from before this entry. It is 0 while

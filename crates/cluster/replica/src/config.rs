@@ -117,6 +117,8 @@ pub struct Config {
     pub begin: Begin,
     /// If it joins, it stays a learner until an operator promotes it.
     pub joins_as_learner: bool,
+    /// Whether this node keeps the cluster from raising its feature level by itself.
+    pub holds_level: bool,
     /// Nodes that are asked before this one creates a cluster, by id, with their addresses for
     /// peers: it creates none if one of them answers.
     pub ask_first: BTreeMap<u64, String>,
@@ -172,6 +174,7 @@ impl Config {
             address,
             begin: Begin::Cluster,
             joins_as_learner: false,
+            holds_level: false,
             ask_first: BTreeMap::new(),
             data_key,
             identity: None,

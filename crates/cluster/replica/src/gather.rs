@@ -63,10 +63,9 @@ impl ReplySlot {
                 ProposeError::NoLeader | ProposeError::Stopping | ProposeError::OutOfService => {
                     ForwardError::NotLeader
                 }
-                ProposeError::Unknown
-                | ProposeError::Behind
-                | ProposeError::DiskFull
-                | ProposeError::Replaced => ForwardError::Unknown,
+                ProposeError::Unknown | ProposeError::Behind | ProposeError::DiskFull => {
+                    ForwardError::Unknown
+                }
             } as i32),
         });
     }

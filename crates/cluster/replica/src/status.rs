@@ -84,6 +84,7 @@ fn own_of(core: &Core, applied: LogIndex) -> PeerStatus {
         disk_free_bytes: disk.map_or(0, |disk| disk.free_bytes),
         disk_size_bytes: disk.map_or(0, |disk| disk.size_bytes),
         feature_level: types::levels::FEATURE_LEVEL,
+        holds_level: core.config.holds_level,
         healthy: core.is_healthy(),
         behind: core.is_behind(),
         has_room: core.disk.has_room(),

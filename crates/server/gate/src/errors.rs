@@ -76,10 +76,17 @@ pub enum GateError {
     /// A freeze ended before the request for it was answered.
     #[error("{0} ended before it was settled: it stops nothing")]
     FreezeEnded(FreezeId),
+    /// The cluster has this feature level, at which this build decides nothing.
+    #[error(
+        "this node serves only from feature level {oldest} on, and the cluster has {0}; use \
+         another node, or ask an operator to follow the advice of `qgate cluster status`",
+        oldest = types::levels::OLDEST_SERVING_LEVEL
+    )]
+    NotServing(u32),
     /// Not every node may know the feature yet.
     #[error(
-        "{what} needs feature level {needed}, and the cluster has {level}; once every node is \
-         upgraded, an admin runs `qgate cluster raise-level`"
+        "{what} needs feature level {needed}, and the cluster has {level}; ask an operator to \
+         finish the upgrade, as `qgate cluster status` describes"
     )]
     LevelTooLow {
         /// The feature.

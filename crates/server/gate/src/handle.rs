@@ -1,5 +1,6 @@
 //! The gate itself: authenticates callers, sends commands to the log and waits for their replies.
 
+use std::sync::atomic::AtomicU32;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -9,11 +10,10 @@ use cluster_log::{Log, ProposeError, Reach};
 use ledger::forms::audit::WitnessKey;
 use ledger::forms::{Command, Envelope, LowSpace, Reply, RequestKey, Sender, encode_command};
 use ledger::query;
-use parking_lot::Mutex;
 use platform::FairPool;
 use tokio::time::Instant;
 use traces::{Span, SpanKind};
-use types::{Digest, IntentId, LogIndex, NamespaceId, NodeId, Phase, TraceContext};
+use types::{Digest, IntentId, NamespaceId, NodeId, Phase, TraceContext};
 
 use crate::admin::checks::DocumentChecks;
 use crate::archive::fetch::{Archive, RECALL_TRIES_MAX, overtaken};
@@ -61,8 +61,8 @@ pub struct Gate {
     pub(crate) engines: Engines,
     pub(crate) archive: Archive,
     pub(crate) lookup_reader: OnceLock<Arc<dyn LookupReader>>,
-    /// The version of the caches at which the cluster had the newest feature level of this build.
-    pub(crate) newest_level_at: Mutex<Option<LogIndex>>,
+    /// The highest feature level that the state has shown.
+    pub(crate) known_level: AtomicU32,
     callers: Callers,
     pub(crate) account_indexes: AccountIndexes,
     pub(crate) approver_checks: ApproverChecks,
@@ -93,7 +93,7 @@ impl Gate {
             engines: Engines::default(),
             archive: Archive::default(),
             lookup_reader: OnceLock::new(),
-            newest_level_at: Mutex::default(),
+            known_level: AtomicU32::new(0),
             callers: Callers::default(),
             account_indexes: AccountIndexes::default(),
             approver_checks: ApproverChecks::default(),

@@ -1,10 +1,17 @@
-//! The cluster's feature level, and the refusal of features that need a higher one.
+//! The cluster's feature level, and the refusal of requests that need a higher one.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use ledger::query;
 use types::Feature;
+use types::levels::{FEATURE_LEVEL, OLDEST_SERVING_LEVEL};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
+
+/// The shortest pause between two reads of the level by a waiting task.
+const PAUSE: Duration = Duration::from_millis(10);
 
 impl Gate {
     /// The cluster's feature level, according to the state applied here.
@@ -12,30 +19,7 @@ impl Gate {
     /// # Errors
     /// [`GateError::Fault`].
     pub fn feature_level(&self) -> Result<u32, GateError> {
-        // No command can change the newest level that this build knows, so only that is cached.
-        let changed = Some(self.log.cache_version().changed);
-        if *self.newest_level_at.lock() == changed {
-            return Ok(types::levels::FEATURE_LEVEL);
-        }
-        let (level, _) = self.look(|state, _| Ok(query::feature_level(state)?))?;
-        if level == types::levels::FEATURE_LEVEL {
-            *self.newest_level_at.lock() = changed;
-        }
-        Ok(level)
-    }
-
-    /// The feature level for a request that needs this one. If the level applied here is lower, the
-    /// node catches up first, because another node may have just confirmed that it was raised.
-    ///
-    /// # Errors
-    /// [`GateError`] if the node cannot catch up.
-    pub async fn level_for(&self, needed: u32) -> Result<u32, GateError> {
-        let applied = self.feature_level()?;
-        if applied >= needed {
-            return Ok(applied);
-        }
-        // Boxed, so that the futures of all requests stay small.
-        Box::pin(self.before_deciding(|state| Ok(query::feature_level(state)?))).await
+        self.applied_level(FEATURE_LEVEL)
     }
 
     /// Whether the cluster has a feature, according to the state applied here.
@@ -43,40 +27,69 @@ impl Gate {
     /// # Errors
     /// [`GateError::Fault`].
     pub fn has_feature(&self, feature: Feature) -> Result<bool, GateError> {
-        Ok(feature.is_on_at(self.feature_level()?))
-    }
-
-    /// Whether a request can use a feature. The node catches up before it says no.
-    ///
-    /// # Errors
-    /// As [`Gate::level_for`].
-    pub async fn supports(&self, feature: Feature) -> Result<bool, GateError> {
-        Ok(feature.is_on_at(self.level_for(feature.level()).await?))
+        Ok(feature.is_on_at(self.applied_level(feature.level())?))
     }
 
     /// Refuses a feature that older nodes would not apply alike.
     ///
     /// # Errors
-    /// [`GateError::LevelTooLow`], and those of [`Gate::level_for`].
+    /// [`GateError::LevelTooLow`], or another error if the node cannot catch up.
     pub async fn need_feature(
         &self,
         feature: Feature,
         what: &'static str,
     ) -> Result<(), GateError> {
-        check_feature(self.level_for(feature.level()).await?, feature, what)
+        let needed = feature.level();
+        match self.level_for(needed).await? {
+            level if level < needed => Err(GateError::LevelTooLow { what, needed, level }),
+            _ => Ok(()),
+        }
     }
-}
 
-/// Like [`Gate::need_feature`], for a caller that already knows the current level.
-pub(crate) fn check_feature(
-    level: u32,
-    feature: Feature,
-    what: &'static str,
-) -> Result<(), GateError> {
-    let needed = feature.level();
-    if feature.is_on_at(level) {
-        Ok(())
-    } else {
-        Err(GateError::LevelTooLow { what, needed, level })
+    /// Whether the level that is applied here lets this node decide and send.
+    #[must_use]
+    pub fn is_serving(&self) -> bool {
+        self.applied_level(OLDEST_SERVING_LEVEL).is_ok_and(|level| level >= OLDEST_SERVING_LEVEL)
+    }
+
+    /// Waits until [`Gate::is_serving`].
+    pub async fn until_serving(&self) {
+        let mut wakeups = self.wakeups(PAUSE);
+        while !self.is_serving() {
+            wakeups.after_entry().await;
+        }
+    }
+
+    /// Refuses a request while the level is too low for this node to serve.
+    ///
+    /// # Errors
+    /// [`GateError::NotServing`], or another error if the node cannot catch up.
+    pub async fn need_serving_level(&self) -> Result<(), GateError> {
+        match self.level_for(OLDEST_SERVING_LEVEL).await? {
+            level if level < OLDEST_SERVING_LEVEL => Err(GateError::NotServing(level)),
+            _ => Ok(()),
+        }
+    }
+
+    /// The feature level for a request that needs this one. If the level applied here is lower, the
+    /// node catches up first, because another node may have just confirmed that it was raised.
+    pub(crate) async fn level_for(&self, needed: u32) -> Result<u32, GateError> {
+        let applied = self.applied_level(needed)?;
+        if applied >= needed {
+            return Ok(applied);
+        }
+        // Boxed, so that the futures of all requests stay small.
+        Box::pin(self.before_deciding(|state| Ok(query::feature_level(state)?))).await
+    }
+
+    /// The level never falls, so the state is not read again once it has shown a level of `enough`.
+    fn applied_level(&self, enough: u32) -> Result<u32, GateError> {
+        let known = self.known_level.load(Ordering::Acquire);
+        if known >= enough {
+            return Ok(known);
+        }
+        let (level, _) = self.look(|state, _| Ok(query::feature_level(state)?))?;
+        self.known_level.fetch_max(level, Ordering::AcqRel);
+        Ok(level)
     }
 }

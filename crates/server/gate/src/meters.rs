@@ -285,9 +285,7 @@ impl FailedMeters {
             }
             ProposeError::NoLeader => &self.no_leader,
             ProposeError::Unknown | ProposeError::Behind => &self.unknown,
-            ProposeError::Stopping | ProposeError::OutOfService | ProposeError::Replaced => {
-                &self.stopping
-            }
+            ProposeError::Stopping | ProposeError::OutOfService => &self.stopping,
             ProposeError::DiskFull => &self.disk_quota,
         }
     }

@@ -42,6 +42,7 @@ async fn ready(call: Principal) -> Answered<api::Readiness> {
         ("log_healthy", status.healthy, "the replicated log on this node works"),
         ("leader_known", status.leader.is_some(), "a leader is known"),
         ("read_index", fresh, "a majority confirmed a read index in time"),
+        ("feature_level", call.app.gate.is_serving(), "the feature level lets this node serve"),
     ];
     // These do not make the node unready: it can still do much, and a restart would not help.
     let takes_new = log.has_room();

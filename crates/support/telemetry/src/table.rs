@@ -320,7 +320,7 @@ table! {
     /// Reports the total size of the newest snapshot's files. The value is 0 until the first
     /// snapshot exists.
     SNAPSHOT_BYTES: Gauge in Bytes, "gate_snapshot_bytes" [];
-    /// Is 1 if the node encrypts the data that it stores, which it does from feature level 15 on.
+    /// Is 1 if the node encrypts the data that it stores.
     STORAGE_ENCRYPTED: Gauge in Count, "gate_storage_encrypted" [];
     /// Is 1 while the node encrypts its older data with a new key. It returns to 0 once no file
     /// contains unencrypted data or an older key.

@@ -203,12 +203,6 @@ impl ChannelKind {
     pub const ALL: [Self; 5] =
         [Self::Webhook, Self::Slack, Self::SlackApp, Self::Email, Self::Json];
 
-    /// Whether it needs feature level 7.
-    #[must_use]
-    pub fn is_of_level_7(self) -> bool {
-        !matches!(self, Self::Webhook | Self::Slack)
-    }
-
     /// The name used in the document.
     #[must_use]
     pub fn name(self) -> &'static str {

@@ -195,16 +195,6 @@ impl AnswerCheck {
 }
 
 impl HttpTarget {
-    /// A key of its document that nodes below feature level 3 would drop.
-    pub(crate) fn key_of_level_3(&self) -> Option<&'static str> {
-        let keys = [
-            ("when", self.success_when.is_some() || !self.failed_when.is_empty()),
-            ("idempotency_key_lifetime", self.key_lives_ms.is_some()),
-            ("quota_exceeded", self.over_quota.is_some()),
-        ];
-        keys.into_iter().find_map(|(key, is_set)| is_set.then_some(key))
-    }
-
     /// Every text that may refer to a `${secret:NAME}`.
     pub fn texts(&self) -> impl Iterator<Item = &str> {
         let headers = self.headers.iter().map(|(_, value)| value.as_str());
@@ -287,30 +277,6 @@ impl Destination {
             // The target itself records what was carried out.
             Connector::Postgres(_) => true,
         }
-    }
-
-    /// A key of its document that nodes below feature level 3 would drop.
-    #[must_use]
-    pub fn key_of_level_3(&self) -> Option<&'static str> {
-        match &self.connector {
-            Connector::Worker | Connector::Smtp(_) | Connector::Postgres(_) => None,
-            Connector::Http(target) => target.key_of_level_3(),
-            Connector::Rest(target) => target.key_of_level_3(),
-        }
-    }
-
-    /// A key of its document that nodes below feature level 9 would drop.
-    #[must_use]
-    pub fn key_of_level_9(&self) -> Option<&'static str> {
-        let Connector::Postgres(target) = &self.connector else { return None };
-        target.key_of_level_9()
-    }
-
-    /// A word of its document that nodes below feature level 10 would misread.
-    #[must_use]
-    pub fn word_of_level_10(&self) -> Option<&'static str> {
-        let Connector::Http(target) = &self.connector else { return None };
-        target.success_when.iter().flatten().find_map(AnswerCheck::per_item).map(|_| "*")
     }
 
     /// How long after the first call the target recognises a retry by its key; `None` means always.

@@ -92,13 +92,6 @@ impl PostgresTarget {
             listed => listed.contains(&operation),
         }
     }
-
-    /// A key of its document that nodes below feature level 9 would drop.
-    #[must_use]
-    pub fn key_of_level_9(&self) -> Option<&'static str> {
-        let key = if self.takes_statements { "statements" } else { "operations" };
-        (!self.operations.is_empty()).then_some(key)
-    }
 }
 
 /// What a record or a statement does with rows.

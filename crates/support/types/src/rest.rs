@@ -106,19 +106,6 @@ impl RestTarget {
         [("read", &self.read.request), ("write", &self.write)]
     }
 
-    /// A key of its document that nodes below feature level 3 would drop.
-    pub(crate) fn key_of_level_3(&self) -> Option<&'static str> {
-        let keys = [
-            ("results", self.results.is_some()),
-            ("reads_late", self.reads_late_ms != 0),
-            ("names", !self.names.is_empty()),
-        ];
-        let own = keys.into_iter().find_map(|(key, is_set)| is_set.then_some(key));
-        own.or_else(|| {
-            self.requests().into_iter().find_map(|(_, request)| request.key_of_level_3())
-        })
-    }
-
     /// A record whose write got no response may be written again: the target recognises the repeat.
     #[must_use]
     pub fn may_repeat(&self) -> bool {

@@ -1,6 +1,7 @@
-//! The faults of the released feature level that an upgrade corrects.
+//! The faults of older feature levels that an upgrade corrects.
 
 use types::Feature;
+use types::levels::FEATURE_LEVEL;
 
 use crate::campaign::Campaign;
 use crate::regressions::{approve, policy, submit};
@@ -44,14 +45,13 @@ fn a_rollback_names_only_approvers_who_may_see_its_original() {
         Step::Report(1, Attempt::Succeeded),
         ChangeBank { account: 0, change: BankChange::Payee },
         Step::EditPolicy { gate: 0, edit: Edit::Put(Rule::HoldAlways) },
-        Operate(Upgrade),
         // The account's manager cannot see it, so the fallback group approves.
         Step::RollBack { original: 1, rollback: 2 },
         approve(2),
     ];
-    let history = History { level: Feature::RollbackApprovers.level() - 1, policy, steps };
-    let phases = phases_if_corrected(&history, "the audit log does not name the approvers");
-    assert_eq!(phases, [Phase::Succeeded, Phase::Allowed]);
+    let history = History { level: FEATURE_LEVEL, policy, steps };
+    let phases = Campaign::at_level(FEATURE_LEVEL).check(&history);
+    assert_eq!(phases, Ok(vec![Phase::Succeeded, Phase::Allowed]));
 }
 
 #[test]

@@ -20,6 +20,7 @@ mod model;
 mod regressions;
 mod scenario;
 mod shrink;
+mod stored_logs;
 mod system;
 
 use std::num::ParseIntError;
@@ -39,6 +40,8 @@ use types::Feature;
 const SHORT_CAMPAIGN: u64 = 2_000;
 /// Enough histories for every compatible pair of features to meet.
 const LONG_CAMPAIGN: u64 = 100_000;
+/// The seeds that a thread takes at a time. So few keep all cores busy until a short campaign ends.
+const CHUNK: u64 = 50;
 
 #[test]
 fn random_histories_keep_the_guarantees() {
@@ -79,17 +82,16 @@ fn random_histories_keep_the_guarantees() {
     }
 }
 
-/// Runs the histories of some seeds. Each thread takes a short campaign at a time.
+/// Runs the histories of some seeds.
 fn run_on_all_cores(level: u32, seeds: Range<u64>) -> Campaign {
     let (all, next) = (Mutex::new((Campaign::at_level(level), 0)), AtomicU64::new(seeds.start));
     let work = || {
         loop {
-            let first = next.fetch_add(SHORT_CAMPAIGN, Ordering::Relaxed);
+            let first = next.fetch_add(CHUNK, Ordering::Relaxed);
             if first >= seeds.end {
                 return;
             }
-            let (mut part, end) =
-                (Campaign::at_level(level), seeds.end.min(first + SHORT_CAMPAIGN));
+            let (mut part, end) = (Campaign::at_level(level), seeds.end.min(first + CHUNK));
             (first..end).for_each(|seed| part.run(seed));
             let (campaign, done) = &mut *all.lock().unwrap();
             for (violation, (seed, _)) in &part.failures {
@@ -97,7 +99,9 @@ fn run_on_all_cores(level: u32, seeds: Range<u64>) -> Campaign {
             }
             campaign.merge(part);
             *done += end - first;
-            println!("{done} histories, {} kinds of violation", campaign.failures.len());
+            if *done % SHORT_CAMPAIGN == 0 {
+                println!("{done} histories, {} kinds of violation", campaign.failures.len());
+            }
         }
     };
     thread::scope(|scope| {

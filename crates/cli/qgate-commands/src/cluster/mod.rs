@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use client::Request;
-use qgate_terminal::failure::{Exit, Failure, Outcome};
+use qgate_terminal::failure::{Exit, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{
     Column, bytes, cell, harmless, line, micros, narrow_table_of, note, table_of, wrapped,
@@ -121,8 +121,8 @@ pub(crate) enum ClusterCommand {
     /// lost write, and budgets do not count the lost writes.
     #[command(after_help = "Example: qgate cluster end-precaution --release")]
     EndPrecaution(EndPrecautionArgs),
-    /// Enable new features by raising the cluster's feature level. Every node must support the new
-    /// level, and you cannot undo the change.
+    /// Raise a feature level that `cluster.hold_feature_level` has held. Every node must support
+    /// the new level, and you cannot undo the change.
     #[command(after_help = "Example: qgate cluster status && qgate cluster raise-level")]
     RaiseLevel(RaiseLevelArgs),
     /// Write a backup of the cluster's state to the disk of the node in `--endpoint`, while that
@@ -171,7 +171,7 @@ pub(crate) struct ConfirmTimeArgs {
 /// The new level.
 #[derive(Debug, Args)]
 pub(crate) struct RaiseLevelArgs {
-    /// Feature level, by default the newest that every node supports, e.g. 2
+    /// Feature level, by default the newest that every node supports, e.g. 19
     #[arg(value_name = "LEVEL")]
     level: Option<u32>,
 }
@@ -228,9 +228,7 @@ pub(crate) async fn run(global: &Global, command: ClusterCommand, recovery: Reco
         ClusterCommand::RaiseLevel(args) => {
             let body = api::RaiseLevelRequest { level: args.level };
             let request = Request::post(&["v1", "cluster", "raise-level"], &body);
-            let raised = global.client()?.fetch(request).await.map_err(|error| {
-                Failure::from(error).next_if_unknown("this node runs an older build: upgrade it")
-            })?;
+            let raised = global.client()?.fetch(request).await?;
             global.output().answer(&raised, RAISED);
             Ok(Exit::Done)
         }

@@ -9,7 +9,6 @@ use qgate_terminal::failure::Failure;
 use qgate_terminal::output::{Format, Output, note};
 
 use crate::dev::keys::REVIEWERS;
-use crate::dev::policies::raise_level_for;
 use crate::dev::state::DevDir;
 
 /// Brings the cluster to the folder's state, which includes deleting what has no file any more.
@@ -19,9 +18,6 @@ use crate::dev::state::DevDir;
 pub(crate) async fn apply(dir: &DevDir, admin: &Client, folder: &Folder) -> Result<(), Failure> {
     let policies = folder.policies.as_ref();
     let compiled = policies.and_then(|sources| sources.compile().ok());
-    if let Some(compiled) = &compiled {
-        raise_level_for(admin, compiled).await?;
-    }
     let options = ApplyOptions {
         dry_run: false,
         prune: true,

@@ -6,8 +6,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use client::{Client, Request};
-use policy_compiler::{Compiled, beyond_level};
+use client::Client;
+use policy_compiler::Compiled;
 use qgate_commands::{Sources, apply_set, checked, shown};
 use qgate_terminal::failure::Failure;
 use qgate_terminal::files::Readable;
@@ -82,7 +82,6 @@ impl DevDir {
     /// Errors of the gate. Once the policies are in force, nothing is an error.
     pub(crate) async fn apply(&self, admin: &Client, policies: &Checked) -> Result<(), Failure> {
         let Checked { sources, compiled } = policies;
-        raise_level_for(admin, compiled).await?;
         apply_set(admin, sources, &compiled.warnings, None).await?;
         self.record_applied(sources, compiled);
         Ok(())
@@ -153,17 +152,6 @@ pub(crate) fn describe(active: &api::PolicyList) -> String {
         0 => "No policies are in force; name a directory with --policies".into(),
         version => format!("Policies in force: version {version} ({ids})"),
     }
-}
-
-/// Raises the feature level of data that an older build wrote, if the policies need that.
-pub(super) async fn raise_level_for(admin: &Client, policies: &Compiled) -> Result<(), Failure> {
-    let status: api::Cluster = admin.get(&["v1", "cluster"]).await?.read()?;
-    if status.feature_level.is_some_and(|level| !beyond_level(&policies.set, level).is_empty()) {
-        note("raising the feature level of this data, because the policies need a newer one");
-        let raise = api::RaiseLevelRequest::default();
-        admin.send(Request::post(&["v1", "cluster", "raise-level"], &raise)).await?;
-    }
-    Ok(())
 }
 
 #[cfg(test)]

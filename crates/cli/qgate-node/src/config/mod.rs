@@ -200,6 +200,10 @@ pub struct Cluster {
     /// How the node joins an existing cluster if it has no data. It cannot be combined with
     /// `initialise: true`.
     pub join: Option<Join>,
+    /// Whether the cluster keeps its feature level after an upgrade, so that you can go back to the
+    /// previous release until you run `qgate cluster raise-level`. One node with this key is
+    /// enough.
+    pub hold_feature_level: bool,
     /// The bandwidth limit for sending snapshots to other nodes.
     #[schemars(extend("default" = SNAPSHOT_BYTES_PER_SECOND))]
     pub snapshot_bytes_per_second: Option<u64>,

@@ -53,6 +53,9 @@ impl Config {
             let learner = if *learner { ", learner: true" } else { "" };
             text.push_str(&format!("  join: {{ask: {{{ask}}}, token_file: {token}{learner}}}\n"));
         }
+        if self.cluster.hold_feature_level {
+            text.push_str("  hold_feature_level: true\n");
+        }
         for (name, number) in [
             ("snapshot_bytes_per_second", self.cluster.snapshot_bytes_per_second),
             ("snapshot_entries", self.cluster.snapshot_entries),

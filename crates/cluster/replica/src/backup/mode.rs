@@ -11,7 +11,7 @@ use ledger::forms::Fault;
 use ledger::forms::cluster::Successor;
 use ledger::query::{self, ClusterMode, Read};
 use tokio::time::{Instant, sleep};
-use types::{Feature, LogTime};
+use types::LogTime;
 
 use crate::clock::Reading;
 use crate::shared::Core;
@@ -77,9 +77,6 @@ impl Core {
             if self.is_recorded_as_replaced() {
                 break;
             }
-            if self.cluster_mode() == Some(ClusterMode::Replaced) && !self.records_successors() {
-                return Err(ProposeError::Replaced);
-            }
             if !self.is_in_service() {
                 return Err(ProposeError::OutOfService);
             }
@@ -125,12 +122,6 @@ impl Core {
         self.recorded().is_some_and(|ledger| ledger.mode == ClusterMode::Replaced)
     }
 
-    /// Whether the cluster's feature level lets the ledger record a successor.
-    pub(super) fn records_successors(&self) -> bool {
-        let read = |view: &dyn Read, _| query::has_feature(view, Feature::Replacement);
-        matches!(self.state.with_view(read), Ok(Ok(true)))
-    }
-
     pub(super) fn successor_warning(&self) -> Option<Warning> {
         let finding = self.backup.succession.lock().finding.clone();
         let (code, message) = match (self.cluster_mode()?, finding) {
@@ -159,11 +150,9 @@ impl Core {
     fn why_replaced(&self, finding: Finding) -> Option<String> {
         let row = self.state.with_view(|view, _| query::cluster(view)).ok()?.ok()??;
         let found = if let Finding::Successor(found) = finding { Some(found) } else { None };
-        let first =
-            if self.records_successors() { "" } else { "run `qgate cluster raise-level`, " };
         Some(format!(
             "cluster {} has replaced this one, which sends nothing and refuses all claims: stop \
-             its nodes; to go back to this cluster instead, stop the other one, {first}and end the \
+             its nodes; to go back to this cluster instead, stop the other one, and end the \
              freeze that `qgate freeze --list` shows",
             found.or(row.successor)?.cluster_id
         ))

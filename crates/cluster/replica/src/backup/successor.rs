@@ -13,6 +13,7 @@ use ledger::forms::{Command, Envelope, Fault};
 use ledger::query::{self, ClusterMode, Read};
 use tokio::time::{Instant, sleep, timeout};
 use types::codec::encode;
+use types::levels::OLDEST_SERVING_LEVEL;
 use types::{LogIndex, NamespaceId, Salt};
 
 use crate::backup::error::BackupError;
@@ -209,7 +210,7 @@ async fn follow_mode(core: &Core) {
 async fn record(core: &Core) {
     let finding = core.backup.succession.lock().finding.clone();
     let Finding::Successor(successor) = finding else { return };
-    if core.is_recorded_as_replaced() || !core.records_successors() {
+    if core.is_recorded_as_replaced() || core.feature_level() < OLDEST_SERVING_LEVEL {
         return;
     }
     let command = RecordSuccessor { successor, salt: Salt(cluster_keys::random()) };

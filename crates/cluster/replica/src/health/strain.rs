@@ -129,7 +129,7 @@ fn should_give_away(core: &Core, voters: &[Voter]) -> Option<(TransferReason, u6
     if !leads(core) {
         return None;
     }
-    // The next leader cannot ask this node for its vote, and older releases do not check that.
+    // The next leader cannot ask this node for its vote.
     let answering = voters.iter().filter(|voter| voter.seen.is_some()).count();
     let others_can_elect = answering > voters.len().div_ceil(2);
     let why = match (strain.is_slow(), core.disk.has_room()) {
@@ -355,6 +355,7 @@ mod tests {
             disk_free_bytes: 0,
             disk_size_bytes: 0,
             feature_level: 1,
+            holds_level: false,
             healthy: true,
             behind: false,
             has_room,

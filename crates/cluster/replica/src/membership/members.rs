@@ -49,7 +49,7 @@ pub(crate) async fn change(core: &Core, change: Change) -> Result<LogIndex, Chan
         Change::Promote(_) | Change::TransferLeader(_) => None,
     };
     if let Some(node) = target {
-        // Before leadership is transferred in vain, and because an older leader does not check.
+        // Before leadership is transferred in vain.
         check_removal(core, NodeId(node)).await?;
     }
     let ends = Instant::now() + core.config.leader_wait;

@@ -16,9 +16,6 @@ use crate::shared::Core;
 /// How long an operator's transfer suspends higher priorities, in milliseconds.
 const SUSPENSION_MS: u64 = 3_600_000;
 
-/// Builds that support this feature level know of suspended priorities.
-const SUSPENSION_LEVEL: u32 = 18;
-
 /// A preferred leader must be ready for this many checks in a row before it leads.
 const LOOKS_STEADY: u32 = 10;
 
@@ -42,7 +39,7 @@ impl LeaderPlacement {
 
     /// One check, while this node leads.
     pub(crate) async fn look(&mut self, core: &Core) {
-        let own = core.priority_as_leader();
+        let own = core.priority(core.config.node.0);
         // Leadership does not return to a node that transferred it because of its disk.
         let is_better = |node: &u64| core.priority(*node) > own && core.has_good_disk(*node);
         let better = best(core).into_iter().find(is_better);
@@ -92,18 +89,6 @@ impl Core {
     /// The priority of a node. A suspended one is `None`, which ranks below all others.
     pub(crate) fn priority(&self, node: u64) -> Option<u32> {
         self.suspended_until(node).is_none().then(|| self.configured_priority(node))
-    }
-
-    /// The priority that a voter must exceed to take over from this leader. That may be a suspended
-    /// node, if it has won an election or no other node was ready.
-    fn priority_as_leader(&self) -> Option<u32> {
-        let own = self.config.node.0;
-        // An older build ignores the suspension, and would hand leadership back again and again.
-        let mut seen = self.voters().into_iter().filter_map(|node| self.look.of(node));
-        if seen.any(|voter| voter.feature_level < SUSPENSION_LEVEL) {
-            return Some(self.configured_priority(own));
-        }
-        self.priority(own)
     }
 
     fn configured_priority(&self, node: u64) -> u32 {

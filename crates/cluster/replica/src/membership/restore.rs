@@ -19,7 +19,7 @@ use store::StoreError;
 use store::log::{LogStore, MetaKind};
 use store::state::{Backup, StateStore};
 use types::codec::encode;
-use types::levels::FIRST_FEATURE_LEVEL;
+use types::levels::{FEATURE_LEVEL, FIRST_FEATURE_LEVEL, OLDEST_SERVING_LEVEL};
 use types::{LogIndex, LogTime, NamespaceId, NodeId, Salt};
 
 use crate::backup::archive_objects::ArchiveObjects;
@@ -83,8 +83,6 @@ pub struct Restored {
     pub last_term: u64,
     /// The log time of that entry.
     pub last_time: LogTime,
-    /// The active feature level.
-    pub feature_level: u32,
     /// Number of leaves in its audit tree; the next one records the restore.
     pub tree_size: u64,
     /// Allowed intents that are in doubt now.
@@ -281,6 +279,9 @@ pub(super) fn begun(
         salt: Salt(salt),
         options: Some(words.options.clone()),
     })))?;
+    // Older levels put too little in doubt. The source is unchanged, so it remains a way back.
+    let level = if config.holds_level { OLDEST_SERVING_LEVEL } else { FEATURE_LEVEL };
+    writer.command(Command::RaiseFeatureLevel(level.max(old.feature_level)))?;
     while writer.command(Command::DoubtAll)? == (Reply::Ticked { more: true }) {}
     let (last, in_doubt) = (writer.applied.log_id.ok_or(RestoreError::NoCluster)?, writer.in_doubt);
     // Nodes that join get this snapshot, and nothing from before it.
@@ -294,7 +295,6 @@ pub(super) fn begun(
         last_index,
         last_term,
         last_time,
-        feature_level: old.feature_level,
         tree_size: old.tree_size,
         in_doubt,
         archive_objects,

@@ -4,7 +4,7 @@ use std::sync::{Arc, Weak};
 
 use cluster_log::ExamineError;
 use proto::peer::{ExamineReply, ExamineRequest};
-use tonic::{Code, Status};
+use tonic::Status;
 use types::NodeId;
 
 use crate::peers::connections::{At, Purpose, cause};
@@ -17,16 +17,13 @@ pub(crate) async fn ask(
     request: Vec<u8>,
 ) -> Result<Vec<u8>, ExamineError> {
     let address = core.address_of(node.0);
-    let address = address.ok_or_else(|| ExamineError::Failed("it is not a member".into()))?;
+    let address = address.ok_or_else(|| ExamineError("it is not a member".into()))?;
     let asked = async {
         let mut client = core.peers.client(At::member(node.0, &address), Purpose::Forward)?;
         client.examine(ExamineRequest { request: request.into() }).await
     };
-    match asked.await {
-        Ok(reply) => Ok(reply.into_inner().checks.into()),
-        Err(status) if status.code() == Code::Unimplemented => Err(ExamineError::OlderRelease),
-        Err(status) => Err(ExamineError::Failed(cause(&status))),
-    }
+    let reply = asked.await.map_err(|status| ExamineError(cause(&status)))?;
+    Ok(reply.into_inner().checks.into())
 }
 
 /// Answers another member. It gives up when this node stops, so that it keeps no disk open.

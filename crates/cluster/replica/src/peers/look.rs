@@ -52,6 +52,8 @@ pub(crate) struct ElectionBlocks {
     pub(crate) unfit: Option<StateFault>,
     /// A sync of its log hangs.
     pub(crate) disk_is_stuck: bool,
+    /// The feature level is too low for this build, and another voter runs an older one.
+    pub(crate) yields_to_older_build: bool,
 }
 
 impl ElectionBlocks {
@@ -66,6 +68,8 @@ impl ElectionBlocks {
             Some("it is stopping")
         } else if self.disk_is_stuck {
             Some("a sync of its log hangs")
+        } else if self.yields_to_older_build {
+            Some("the feature level is too low for its build; raise the level first")
         } else {
             None
         }

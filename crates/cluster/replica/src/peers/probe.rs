@@ -13,6 +13,7 @@ use ledger::forms::WriteHash;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use proto::peer::{ProbeReply, ProbeRequest};
 use tonic::Status;
+use types::levels::{FEATURE_LEVEL, OLDEST_SERVING_LEVEL};
 use types::{LogIndex, LogTime};
 
 use crate::clock::Reading;
@@ -71,7 +72,8 @@ impl Core {
             hash: hash.into(),
             disk_free_bytes: disk.map_or(0, |disk| disk.free_bytes),
             disk_size_bytes: disk.map_or(0, |disk| disk.size_bytes),
-            feature_level: types::levels::FEATURE_LEVEL,
+            feature_level: FEATURE_LEVEL,
+            holds_level: self.config.holds_level,
             healthy: self.is_healthy(),
             has_room: self.disk.has_room(),
             sync_us: self.strain.usual_us().unwrap_or(0),
@@ -130,7 +132,13 @@ pub(crate) async fn run(core: Arc<Core>) {
         let replies: Vec<(u64, ProbeReply)> = join_all(looks).await.into_iter().flatten().collect();
         core.look.measure_majority(&voters);
         core.compare_clocks(&voters);
-        if !core.time.is_fit_to_lead() && voters.iter().any(|node| core.is_ready_to_lead(*node)) {
+        let yields = yields_to_older_build(&core, &voters);
+        // After a long time without a leader, this node may have the only log that can win.
+        let is_barred = yields && !core.is_behind();
+        core.bar(|bars| bars.yields_to_older_build = is_barred);
+        if (yields || !core.time.is_fit_to_lead())
+            && voters.iter().any(|node| core.is_ready_to_lead(*node))
+        {
             step_aside(&core).await;
         }
         let is_voter = |node: &u64| voters.contains(node);
@@ -139,6 +147,14 @@ pub(crate) async fn run(core: Arc<Core>) {
             judge_state(&core, &replies, voters.len()).await;
         }
     }
+}
+
+/// Whether another voter serves at the cluster's feature level, while this node does not. As the
+/// leader, this node would stop the writes of the whole cluster.
+fn yields_to_older_build(core: &Core, voters: &[u64]) -> bool {
+    let mut answering = voters.iter().filter_map(|node| core.look.current(*node));
+    core.feature_level() < OLDEST_SERVING_LEVEL
+        && answering.any(|seen| seen.feature_level < FEATURE_LEVEL)
 }
 
 /// Entries at which states are compared: the newest, and older ones at growing distances, so that a
@@ -185,6 +201,7 @@ pub(super) async fn look(
         disk_free_bytes: reply.disk_free_bytes,
         disk_size_bytes: reply.disk_size_bytes,
         feature_level: reply.feature_level,
+        holds_level: reply.holds_level,
         healthy: reply.healthy,
         behind: reply.behind || core.lacks_due_entry(node, reply.applied),
         has_room: reply.has_room,

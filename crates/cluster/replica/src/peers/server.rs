@@ -202,14 +202,14 @@ impl Peer for PeerService {
 
     async fn vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteReply>, Status> {
         let (core, _) = self.check(&request)?;
-        let request = convert::vote_request_of(request.into_inner(), core.saved_vote())?;
+        let request = convert::vote_request_of(request.into_inner())?;
         let reply = core.raft.vote(request).await.map_err(stopped)?;
         Ok(Response::new(convert::vote_reply(&reply)))
     }
 
     async fn pre_vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteReply>, Status> {
         let (core, _) = self.check(&request)?;
-        let request = convert::vote_request_of(request.into_inner(), core.saved_vote())?;
+        let request = convert::vote_request_of(request.into_inner())?;
         let reply = core.raft.pre_vote(request).await.map_err(stopped)?;
         Ok(Response::new(convert::vote_reply(&reply)))
     }

@@ -50,7 +50,7 @@ pub(crate) fn append_request(request: &AppendEntriesRequest<TypeConfig>) -> peer
 }
 
 /// Refuses entries with a gap, and the commit of a later leader than the sender. Either would
-/// corrupt this node, and the leaders of releases before `7f6b8c5` can send both.
+/// corrupt this node.
 pub(crate) fn append_request_of(
     request: peer::AppendRequest,
 ) -> Result<AppendEntriesRequest<TypeConfig>, Status> {
@@ -99,24 +99,17 @@ pub(crate) fn vote_request(request: &VoteRequest<TypeConfig>) -> peer::VoteReque
     peer::VoteRequest {
         vote: Some(vote(&request.vote)),
         last: request.last_log_id.as_ref().map(log_id),
-        leadership_transfer: request.leadership_transfer_from.is_some(),
         leadership_transfer_from: request.leadership_transfer_from.as_ref().map(vote),
     }
 }
 
-/// Releases up to `7f6b8c5` do not say which leader has authorised a transfer. Their candidate asks
-/// for the term after that leader's, so the receiver's `own` vote stands in if it is of that term.
 pub(crate) fn vote_request_of(
     request: peer::VoteRequest,
-    own: Vote,
 ) -> Result<VoteRequest<TypeConfig>, Status> {
     let mut asked =
         VoteRequest::<TypeConfig>::new(vote_of(request.vote)?, request.last.map(log_id_of));
-    let is_next_term = asked.vote.leader_id.term.checked_sub(1) == Some(own.leader_id.term);
-    asked.leadership_transfer_from = match request.leadership_transfer_from {
-        None => (request.leadership_transfer && is_next_term).then_some(own),
-        named => Some(vote_of(named)?),
-    };
+    asked.leadership_transfer_from =
+        request.leadership_transfer_from.map(|from| vote_of(Some(from))).transpose()?;
     Ok(asked)
 }
 
@@ -225,7 +218,7 @@ mod tests {
         }
         let mut request = VoteRequest::<TypeConfig>::new(a_vote(), Some(id(3)));
         request.leadership_transfer_from = Some(a_vote());
-        assert_eq!(vote_request_of(vote_request(&request), a_vote()).expect("whole"), request);
+        assert_eq!(vote_request_of(vote_request(&request)).expect("whole"), request);
         let reply = VoteResponse::<TypeConfig>::new(a_vote(), Some(id(3)), true);
         assert_eq!(vote_reply_of(vote_reply(&reply)).expect("whole"), reply);
         let transfer = TransferLeaderRequest::<TypeConfig>::new(a_vote(), 3, Some(id(3)));
@@ -248,22 +241,6 @@ mod tests {
     }
 
     #[test]
-    fn a_transfer_without_its_leader_overrides_only_the_lease_of_the_term_before() {
-        let own = a_vote();
-        let cases = [(9, true, true), (9, false, false), (8, true, false), (10, true, false)];
-        for (term, is_transfer, overrides) in cases {
-            let candidate = Vote { leader_id: LeaderId { term, node_id: 3 }, committed: false };
-            let mut request = VoteRequest::<TypeConfig>::new(candidate, None);
-            request.leadership_transfer_from = is_transfer.then_some(own);
-            let old =
-                peer::VoteRequest { leadership_transfer_from: None, ..vote_request(&request) };
-            assert_eq!(old.leadership_transfer, is_transfer, "older releases read this field");
-            let arrived = vote_request_of(old, own).expect("whole");
-            assert_eq!(arrived.leadership_transfer_from, overrides.then_some(own), "term {term}");
-        }
-    }
-
-    #[test]
     fn what_makes_no_sense_is_refused() {
         assert!(append_request_of(peer::AppendRequest::default()).is_err(), "no vote");
         let entry =
@@ -272,7 +249,7 @@ mod tests {
         let request = peer::AppendRequest { vote, entries: vec![entry], ..Default::default() };
         assert!(append_request_of(request).is_err(), "an unknown format");
         assert!(append_reply_of(peer::AppendReply::default()).is_err());
-        assert!(vote_request_of(peer::VoteRequest::default(), a_vote()).is_err());
+        assert!(vote_request_of(peer::VoteRequest::default()).is_err());
         assert!(transfer_request_of(peer::TransferRequest::default()).is_err());
     }
 }

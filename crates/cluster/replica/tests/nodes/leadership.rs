@@ -125,13 +125,12 @@ async fn a_restarted_follower_keeps_the_lease_against_all_but_its_leaders_transf
     cluster.again_with(voter, Some(listener), |config| config.profile = Profile::Global).await;
     let mut client = caller(&cluster_id, from, to, &address);
     let earlier = Vote { term: term - 1, node: leader, committed: true };
-    // An election, a late transfer of an earlier leader, and a transfer of an older release.
-    let cases = [(false, None, false), (true, Some(earlier), false), (true, None, true)];
-    for (leadership_transfer, leadership_transfer_from, is_granted) in cases {
+    // An election, a late transfer of an earlier leader, and a transfer of the present one.
+    let cases = [(None, false), (Some(earlier), false), (Some(Vote { term, ..earlier }), true)];
+    for (leadership_transfer_from, is_granted) in cases {
         let request = VoteRequest {
             vote: Some(Vote { term: term + 1, node: candidate, committed: false }),
             last: Some(LogId { term, node: leader, index: 1_000 }),
-            leadership_transfer,
             leadership_transfer_from,
         };
         let reply = client.vote(request).await.expect("an answer").into_inner();

@@ -12,7 +12,7 @@ use ledger::forms::cluster::{ChangeCluster, NewNode};
 use ledger::forms::{Command, Reply, RequestKey};
 use ledger::query;
 use types::limits::{BACKUP_MS_MAX, CLUSTER_CHANGE_MS_MAX};
-use types::{Feature, LogIndex, LogTime, NodeId};
+use types::{LogIndex, LogTime, NodeId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -98,19 +98,6 @@ impl Gate {
         Ok(ChangedCluster { answer, index })
     }
 
-    /// Raises the feature level. The caller has checked that all nodes support it.
-    ///
-    /// # Errors
-    /// [`GateError`]; refusals of the ledger are answers.
-    pub async fn raise_feature_level(
-        &self,
-        caller: &Caller,
-        level: u32,
-        request_key: Option<RequestKey>,
-    ) -> Result<CommandReply, GateError> {
-        self.command(caller, request_key, Command::RaiseFeatureLevel(level)).await
-    }
-
     /// Says why a replaced data key might still decrypt new storage keys, and what to do about it.
     #[must_use]
     pub fn unfinished_key_replacement(&self) -> Option<String> {
@@ -140,7 +127,6 @@ impl Gate {
         caller: &Caller,
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
-        self.need_feature(Feature::Encryption, "rotating the storage keys").await?;
         let command = Command::ChangeCluster(ChangeCluster::RotateStorageKeys);
         self.command(caller, request_key, command).await
     }
@@ -148,13 +134,12 @@ impl Gate {
     /// Ends the precaution by which a restored cluster holds intents that may repeat lost ones.
     ///
     /// # Errors
-    /// [`GateError`] below feature level 16; refusals of the ledger are answers.
+    /// [`GateError`]; refusals of the ledger are answers.
     pub async fn end_precaution(
         &self,
         caller: &Caller,
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
-        self.need_feature(Feature::Precaution, "ending the precaution").await?;
         let command = Command::ChangeCluster(ChangeCluster::EndPrecaution);
         self.command(caller, request_key, command).await
     }

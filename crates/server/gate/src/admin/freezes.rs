@@ -111,7 +111,7 @@ impl Gate {
         reason: Option<String>,
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
-        let who = self.who(caller.namespace, caller.agent.id, caller.key, None).await?;
+        let who = Some(self.who(caller.namespace, caller.agent.id, caller.key, None).await?);
         let command = Command::Unfreeze(Unfreeze { freeze, reason, salt: salt(), who });
         self.command(caller, request_key, command).await
     }

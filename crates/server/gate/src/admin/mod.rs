@@ -11,4 +11,5 @@ mod redeclared;
 mod restrictions;
 pub(crate) mod rule_reads;
 pub(crate) mod settings;
+mod upgrade;
 pub(crate) mod warnings;

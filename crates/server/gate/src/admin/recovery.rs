@@ -19,13 +19,7 @@ pub enum RecoveryError {
         needed = Feature::AdminRecovery.level()
     )]
     LevelTooLow(u32),
-    /// This node might not be able to follow a raise of the level.
-    #[error(
-        "the feature level cannot be raised: first make sure that node {0} is running, is \
-         upgraded, and has the cluster's data key"
-    )]
-    NodeNotReady(u64),
-    /// The ledger refused the command.
+    /// The ledger refused the command, or the level cannot be raised.
     #[error("{0}")]
     Refused(String),
     /// The command has no answer.
@@ -45,11 +39,13 @@ impl Gate {
         may_raise_level: bool,
     ) -> Result<AgentId, RecoveryError> {
         let level = self.level_for(Feature::AdminRecovery.level()).await?;
+        // Below its level, the ledger raises the level together with the recovery.
         if !Feature::AdminRecovery.is_on_at(level) {
             if !may_raise_level {
                 return Err(RecoveryError::LevelTooLow(level));
             }
-            self.check_members_for_recovery()?;
+            let needed = Some(Feature::AdminRecovery.level());
+            self.level_to_raise_to(needed, level).map_err(RecoveryError::Refused)?;
         }
         let (agent, key) = (AgentId(self.ids.next()), KeyId(self.ids.next()));
         let command = Command::RecoverAdmin(self.node(), FirstKey { agent, name, key, key_hash });
@@ -58,18 +54,5 @@ impl Gate {
             Reply::Refused(refusal) => Err(RecoveryError::Refused(refusal.to_string())),
             _ => Err(RecoveryError::Refused("the key or its id is in use; try again".into())),
         }
-    }
-
-    fn check_members_for_recovery(&self) -> Result<(), RecoveryError> {
-        let status = self.log().status();
-        for member in status.members.iter().filter(|member| member.node != status.node) {
-            let is_ready = member.seen.as_ref().is_some_and(|seen| {
-                Feature::AdminRecovery.is_on_at(seen.feature_level) && !seen.has_other_data_key
-            });
-            if !is_ready {
-                return Err(RecoveryError::NodeNotReady(member.node.0));
-            }
-        }
-        Ok(())
     }
 }

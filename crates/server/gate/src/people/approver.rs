@@ -299,9 +299,9 @@ impl Gate {
         person: AgentId,
         key: KeyId,
         intent: Option<IntentId>,
-    ) -> Result<Option<Identities>, GateError> {
+    ) -> Result<Identities, GateError> {
         let acting = Acting { namespace, person, key, delegator: None };
-        self.who_acts(acting, intent, Freshness::default()).await.map(Some)
+        self.who_acts(acting, intent, Freshness::default()).await
     }
 
     /// The same, for a person who may act for a delegator.

@@ -62,7 +62,7 @@ impl Gate {
             intent,
             token_hash: keys::hash(&token),
             token_sealed: self.settings().data_key.seal(&owner, &token),
-            who: self.who(caller.namespace, caller.agent.id, caller.key, Some(intent)).await?,
+            who: Some(self.who(caller.namespace, caller.agent.id, caller.key, Some(intent)).await?),
         }));
         let answer = self.command(caller, None, command).await?;
         let token = match &answer.reply {

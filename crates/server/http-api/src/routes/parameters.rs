@@ -130,11 +130,7 @@ fn in_query(name: &str, operation: &str) -> Meaning {
             "How long the request's key lasts after its intent has ended, from `24h` (the \
              default) to `90d`.",
         ),
-        ("former_key", _) => (
-            String::schema(),
-            "The lines are also compared with the requests whose key was this value, a hyphen and \
-             a line number. Earlier releases of `qgate` sent such keys.",
-        ),
+        ("former_key", _) => (String::schema(), "It is accepted, and has no effect."),
         ("twins", _) => (
             one_of(&["refuse"]),
             "Refuses the request if the agent already has an open intent with the same content.",

@@ -51,8 +51,7 @@ impl Route {
 
     pub(crate) fn handler(&'static self, state: &State) -> Handler {
         state.handler(move |app, head, body| async move {
-            let call = Call::new(app, head, &self.operation.permission, self.operation.query)?;
-            (self.function)(call, body).await
+            (self.function)(self.operation.begin(app, head).await?, body).await
         })
     }
 }

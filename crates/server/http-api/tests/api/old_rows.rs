@@ -1,11 +1,16 @@
 //! Makes the rows that the ledger stored at an earlier feature level.
 
+use ledger::forms::Command;
 use ledger::forms::table::{self, Meta};
+use types::Feature;
 
 use crate::support::TestApi;
 
-/// Runs requests, whose commands the ledger applies as it did at this level. The commands
-/// themselves are those of this build, and the node never sees the earlier level.
+/// From this level on, an intent is indexed by its run, subjects and record ids.
+const LABELS_LEVEL: u32 = 16;
+
+/// Runs requests, whose commands the ledger applies as it did at this level. Submits lose
+/// what the gate did not send then, and the node never sees the earlier level.
 pub(crate) async fn applied_at<T>(
     api: &TestApi,
     level: u32,
@@ -22,6 +27,12 @@ pub(crate) async fn applied_at<T>(
             api.log.keep_no_longer();
             return answer;
         }
+        api.log.edit_waiting(|command| {
+            if let Command::Submit(submit) = command {
+                submit.facts.has_present_rules = Feature::PresentRules.is_on_at(level);
+                submit.labels.take_if(|_| level < LABELS_LEVEL);
+            }
+        });
         set_level(level);
         api.log.let_go(api.log.waiting());
         set_level(current);

@@ -11,7 +11,9 @@ use cluster_log::{
 };
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use ledger::forms::{BatchHeader, Effect, Fault, encode_batch};
+use ledger::forms::{
+    BatchHeader, Command, Effect, Fault, decode_batch, encode_batch, encode_command,
+};
 use ledger::query::{MapState, Read};
 use ledger::session::Session;
 use parking_lot::{Mutex, RwLock};
@@ -52,6 +54,8 @@ pub(crate) struct MemoryLog {
     pub(crate) voters: Mutex<u64>,
     /// Whether the other nodes report their status.
     pub(crate) peers_answer: AtomicBool,
+    /// Changes what node 2 reports.
+    pub(crate) second_node: Mutex<fn(&mut PeerStatus)>,
     /// The oldest state of the continuous backup, if there is one.
     pub(crate) oldest_backup: Mutex<Option<LogIndex>>,
     /// A node that was removed.
@@ -85,6 +89,7 @@ impl MemoryLog {
             changes: Mutex::default(),
             voters: Mutex::new(2),
             peers_answer: AtomicBool::new(false),
+            second_node: Mutex::new(|_| {}),
             oldest_backup: Mutex::default(),
             left: Mutex::new(None),
             change_answer: Mutex::new(Ok(0)),
@@ -129,6 +134,17 @@ impl MemoryLog {
     /// Number of pending commands.
     pub(crate) fn waiting(&self) -> usize {
         self.kept.lock().as_ref().map_or(0, VecDeque::len)
+    }
+
+    /// Changes the pending commands.
+    pub(crate) fn edit_waiting(&self, edit: impl Fn(&mut Command)) {
+        for (bytes, _) in self.kept.lock().iter_mut().flatten() {
+            let header = BatchHeader { level: 1, time: LogTime(0), proposer: NodeId(1) };
+            let batch = encode_batch(&header, &[&bytes[..]]);
+            let mut envelope = decode_batch(&batch).expect("a command").1.remove(0);
+            edit(&mut envelope.command);
+            *bytes = encode_command(&envelope);
+        }
     }
 
     /// Applies the first pending commands.
@@ -290,6 +306,7 @@ impl Log for MemoryLog {
         };
         let left = *self.left.lock();
         let mut members = vec![member(1, Some(applied)), member(2, Some(applied)), member(3, None)];
+        members[1].seen.iter_mut().for_each(*self.second_node.lock());
         members.retain(|member| Some(member.node) != left);
         Status {
             node: NodeId(1),
@@ -336,6 +353,7 @@ fn own(applied: LogIndex) -> PeerStatus {
         disk_free_bytes: 1,
         disk_size_bytes: 2,
         feature_level: types::levels::FEATURE_LEVEL,
+        holds_level: false,
         healthy: true,
         behind: false,
         has_room: false,

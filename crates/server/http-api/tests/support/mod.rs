@@ -74,6 +74,15 @@ impl TestApi {
 
     /// The same for a cluster that an earlier build created, at this feature level.
     pub(crate) async fn at_level(level: u32, open_registration: bool) -> Self {
+        let mut api = Self::with_only_an_admin(level, open_registration).await;
+        api.agent = api.register("crm-bot", "agent").await.1;
+        api.reviewer = api.register("rita", "reviewer").await.1;
+        api.auditor = api.register("otto", "auditor").await.1;
+        api
+    }
+
+    /// A new cluster at any feature level.
+    pub(crate) async fn with_only_an_admin(level: u32, open_registration: bool) -> Self {
         let log = MemoryLog::new();
         let documents = DocumentChecks {
             secret_declared: Arc::new(|name, namespace| {
@@ -99,7 +108,7 @@ impl TestApi {
         assert!(made.expect("bootstrap is answered"), "the first admin gets a key");
         let config = HttpConfig { version: "0.0.0-test", audit_is_public: false };
         let router = exporter.within(|| http_api::HttpServer::new(gate.clone(), config).routes());
-        let mut api = Self {
+        Self {
             log,
             router,
             gate,
@@ -108,11 +117,7 @@ impl TestApi {
             agent: String::new(),
             reviewer: String::new(),
             auditor: String::new(),
-        };
-        api.agent = api.register("crm-bot", "agent").await.1;
-        api.reviewer = api.register("rita", "reviewer").await.1;
-        api.auditor = api.register("otto", "auditor").await.1;
-        api
+        }
     }
 
     /// As [`TestApi::open`], with these documents in force.

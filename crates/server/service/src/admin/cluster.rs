@@ -1,7 +1,7 @@
 //! The cluster as this node knows it; works without a quorum.
 
 use cluster_log::{HandOver, Member, PeerStatus, ReadPoint, Status, Warning};
-use gate::Freshness;
+use gate::{Freshness, Gate};
 use ledger::forms::Fault;
 use ledger::query::{self, Read, archive};
 use types::limits::PAGE_LOOKS_MAX;
@@ -24,7 +24,8 @@ const SHOW: Permission = Permission::role(
 pub(crate) fn operations() -> Vec<Operation> {
     vec![
         get("getCluster", "/v1/cluster", SHOW, show)
-            .summary("Read the cluster's status, as seen by this node"),
+            .summary("Read the cluster's status, as seen by this node")
+            .at_any_level(),
     ]
 }
 
@@ -36,18 +37,8 @@ async fn show(call: Authed) -> Answered<api::Cluster> {
     // A node that is out of service cannot read its state, but shows the rest.
     let feature_level = bounded(read).await.ok().map(|(level, _)| level);
     let mut warnings: Vec<_> = status.warnings.iter().map(warning).collect();
-    if let (Ok(known), Some(feature_level)) = (level_of_all(&status), feature_level)
-        && known > feature_level
-    {
-        let message = format!(
-            "every node supports feature level {known}, but {feature_level} is active: raise it \
-             once you will not downgrade"
-        );
-        let (code, is_only_advice) = ("feature_level_behind", true);
-        warnings.push(warning(&Warning { code, is_only_advice, node: None, message }));
-    }
-    let all: Vec<_> = status.members.iter().map(|one| (one.node, seen(&status, one))).collect();
-    warnings.extend(upgrade_waits(&all, feature_level).iter().map(warning));
+    let upgrade = feature_level.map(|level| Gate::upgrade_warnings(&status, level));
+    warnings.extend(upgrade.iter().flatten().map(warning));
     let paused = call.app.gate.read(freshness, |state, _| Ok(paused::warnings(state, &status)?));
     warnings.extend(bounded(paused).await.iter().flat_map(|(all, _)| all).map(warning));
     warnings.extend(call.app.gate.archive_warning().iter().map(warning));
@@ -86,15 +77,11 @@ fn archive_status(state: &dyn Read) -> Result<Option<api::ArchiveStatus>, Fault>
     }))
 }
 
-fn seen<'s>(status: &'s Status, member: &'s Member) -> Option<&'s PeerStatus> {
-    if member.node == status.node { status.own.as_ref() } else { member.seen.as_ref() }
-}
-
 fn node(status: &Status, member: &Member) -> api::Node {
     let is_own = member.node == status.node;
     let far = member.seen.as_ref();
     // The values of a node that does not answer are null.
-    let seen = seen(status, member);
+    let seen = status.seen(member);
     let healthy = if is_own { Some(status.healthy) } else { far.map(|seen| seen.healthy) };
     let behind = seen.map(|seen| seen.behind);
     let micros = |seen: &PeerStatus| u64::try_from(seen.round_trip.as_micros()).ok();
@@ -124,53 +111,6 @@ fn node(status: &Status, member: &Member) -> api::Node {
     }
 }
 
-/// While an upgrade is under way, the nodes that it waits for: those with an older build than
-/// another one has, and those that do not answer.
-fn upgrade_waits(all: &[(NodeId, Option<&PeerStatus>)], active_level: Option<u32>) -> Vec<Warning> {
-    let all = all.iter().copied();
-    let answering = all.clone().filter_map(|(_, seen)| seen);
-    let Some(newest) = answering.clone().max_by_key(|seen| build(seen)) else { return Vec::new() };
-    let is_mixed = answering.clone().any(|seen| build(seen) < build(newest));
-    if !is_mixed && active_level.is_none_or(|active| active >= newest.feature_level) {
-        return Vec::new();
-    }
-    let named = |seen: &PeerStatus| match &seen.version {
-        Some(version) => format!("version {version} (feature level {})", seen.feature_level),
-        None => format!("an earlier build (feature level {})", seen.feature_level),
-    };
-    let waits = all.filter_map(|(node, seen)| {
-        let message = match seen {
-            None => "it does not answer: start it, or remove it".to_owned(),
-            Some(seen) if build(seen) < build(newest) => {
-                format!("it runs {}: restart it with {}", named(seen), named(newest))
-            }
-            Some(_) => return None,
-        };
-        let message = format!("the upgrade waits for this node; {message}");
-        Some(Warning { code: "upgrade_waits", is_only_advice: true, node: Some(node), message })
-    });
-    waits.collect()
-}
-
-/// Orders builds: by feature level, then by the numbers of their versions.
-fn build(seen: &PeerStatus) -> (u32, Vec<u64>) {
-    let numbers = seen.version.iter().flat_map(|version| version.split(['.', '-', '+']).take(3));
-    (seen.feature_level, numbers.filter_map(|number| number.parse().ok()).collect())
-}
-
-/// The highest feature level that every node's build supports.
-///
-/// # Errors
-/// The first node whose level is unknown.
-pub(crate) fn level_of_all(status: &Status) -> Result<u32, NodeId> {
-    let mut known = types::levels::FEATURE_LEVEL;
-    for member in status.members.iter().filter(|member| member.node != status.node) {
-        let seen = member.seen.as_ref().ok_or(member.node)?;
-        known = known.min(seen.feature_level);
-    }
-    Ok(known)
-}
-
 /// The newest entry that is known to be committed, or applied by any node.
 fn newest(status: &Status) -> u64 {
     let seen = status.members.iter().filter_map(|member| member.seen.as_ref());
@@ -193,52 +133,5 @@ fn warning(warning: &Warning) -> api::ClusterWarning {
         level: if warning.is_only_advice { "info" } else { "warning" }.into(),
         node: warning.node.map(|NodeId(node)| node),
         message: warning.message.clone(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use types::LogIndex;
-
-    use super::*;
-
-    fn built(feature_level: u32, version: Option<&str>) -> PeerStatus {
-        PeerStatus {
-            round_trip: std::time::Duration::ZERO,
-            clock_offset_us: 0,
-            applied: LogIndex(0),
-            disk_free_bytes: 0,
-            disk_size_bytes: 0,
-            feature_level,
-            healthy: true,
-            behind: false,
-            has_room: true,
-            sync_us: None,
-            slow_disk: false,
-            profile: None,
-            version: version.map(str::to_owned),
-            may_lead: true,
-            has_other_data_key: false,
-        }
-    }
-
-    #[test]
-    fn an_upgrade_waits_for_older_builds_and_for_nodes_that_do_not_answer() {
-        let (first, old) = (built(1, None), built(6, Some("0.9.0")));
-        let new = built(6, Some("0.10.0"));
-        let (first, old, new) = (Some(&first), Some(&old), Some(&new));
-        for (builds, active, expected) in [
-            ([new, new, new], 6, vec![]),
-            ([new, new, new], 1, vec![]),
-            ([new, new, None], 6, vec![]),
-            ([new, new, None], 1, vec![3]),
-            ([new, first, first], 1, vec![2, 3]),
-            ([old, new, None], 6, vec![1, 3]),
-        ] {
-            let all: Vec<_> = (1..).map(NodeId).zip(builds).collect();
-            let waits = upgrade_waits(&all, Some(active));
-            let nodes: Vec<u64> = waits.iter().filter_map(|one| Some(one.node?.0)).collect();
-            assert_eq!(nodes, expected, "{waits:?}");
-        }
     }
 }

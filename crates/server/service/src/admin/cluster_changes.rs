@@ -6,14 +6,13 @@
 use std::time::Duration;
 
 use api::{Field, JoinTokenRequest, NodeRequest, RaiseLevelRequest, TransferLeaderRequest, field};
-use cluster_log::{Change, PeerStatus, ReadPoint};
+use cluster_log::{Change, ReadPoint};
 use gate::{ChangedCluster, ErrorCode};
 use ledger::forms::{Reply, RequestKey};
 use types::limits::{JOIN_TOKEN_MS_DEFAULT, JOIN_TOKEN_MS_MAX};
-use types::{Feature, NodeId, Role};
+use types::{NodeId, Role};
 
 use crate::access::permission::{Permission, Scope};
-use crate::admin::cluster::level_of_all;
 use crate::operation::{Operation, post};
 use crate::people::grants::read_until;
 use crate::request::body::{Json, JsonBody};
@@ -40,25 +39,32 @@ const RAISE: Permission = Permission::role(
 pub(crate) fn operations() -> Vec<Operation> {
     vec![
         post("promoteNode", "/v1/cluster/promote", OPERATE, promote)
-            .summary("Promote a learner to a voting node"),
+            .summary("Promote a learner to a voting node")
+            .at_any_level(),
         post("demoteNode", "/v1/cluster/demote", OPERATE, demote)
-            .summary("Demote a voter to a non-voting learner"),
+            .summary("Demote a voter to a non-voting learner")
+            .at_any_level(),
         post("removeNode", "/v1/cluster/remove", OPERATE, remove)
-            .summary("Remove a node permanently"),
+            .summary("Remove a node permanently")
+            .at_any_level(),
         post("transferLeader", "/v1/cluster/transfer-leader", OPERATE, transfer_leader)
-            .summary("Transfer leadership to another voter"),
+            .summary("Transfer leadership to another voter")
+            .at_any_level(),
         post("raiseFeatureLevel", "/v1/cluster/raise-level", RAISE, raise_level)
-            .summary("Raise the feature level"),
+            .summary("Raise the feature level")
+            .at_any_level(),
         post("confirmTime", "/v1/cluster/confirm-time", OPERATE, confirm_time)
             .summary("Move log time forward"),
         post("createBackup", "/v1/cluster/backup", OPERATE, backup)
-            .summary("Write a backup on this node"),
+            .summary("Write a backup on this node")
+            .at_any_level(),
         post("rotateStorageKeys", "/v1/cluster/rotate-storage-keys", OPERATE, rotate_storage_keys)
             .summary("Make every node encrypt its data with new keys"),
         post("endPrecaution", "/v1/cluster/end-precaution", OPERATE, end_precaution)
             .summary("Stop holding intents as a precaution after a restore"),
         post("createJoinToken", "/v1/cluster/join-token", OPERATE, join_token)
-            .summary("Issue a join token"),
+            .summary("Issue a join token")
+            .at_any_level(),
     ]
 }
 
@@ -115,33 +121,10 @@ async fn raise_level(
     let (key, mut fields) = (request_key(&call, &body)?, Fields::of(body.value));
     let wanted = fields.whole(field!(RaiseLevelRequest, level), u64::from(u32::MAX))?;
     fields.nothing_else(&[])?;
-    let not_yet = |message| Problem::new(ErrorCode::InvalidFeatureLevel, message);
-    let status = call.app.gate.log().status();
-    let known = level_of_all(&status).map_err(|NodeId(node)| {
-        not_yet(format!(
-            "node {node} does not answer, so its feature level is unknown: start it, or remove \
-             it"
-        ))
-    })?;
-    let level = wanted.and_then(|level| u32::try_from(level).ok()).unwrap_or(known);
-    // Success would say that the upgrade is complete.
-    let is_in_vain = wanted.is_none() && known < types::levels::FEATURE_LEVEL && {
-        call.read(|state, _, _| Ok(ledger::query::feature_level(state)?)).await?.0 >= known
-    };
-    if level > known || is_in_vain {
-        let message =
-            format!("a node supports no feature level above {known}: upgrade every node first");
-        return Err(not_yet(message));
-    }
-    let has_other_key = |seen: &PeerStatus| seen.has_other_data_key;
-    let other = status.members.iter().find(|one| one.seen.as_ref().is_some_and(has_other_key));
-    if let Some(other) = other.filter(|_| Feature::Encryption.is_on_at(level)) {
-        return Err(not_yet(format!(
-            "nodes {} and {} have different data keys, so neither could read what the other \
-             encrypts: give every node the cluster's data.key, and restart it",
-            status.node, other.node
-        )));
-    }
+    let wanted = wanted.and_then(|level| u32::try_from(level).ok());
+    let (active, _) = call.read(|state, _, _| Ok(ledger::query::feature_level(state)?)).await?;
+    let level = call.app.gate.level_to_raise_to(wanted, active);
+    let level = level.map_err(|why| Problem::new(ErrorCode::InvalidFeatureLevel, why))?;
     let answer = call.app.gate.raise_feature_level(&call.caller, level, key).await?;
     let Reply::Done = answer.unwrapped().0 else { return Err(not_accepted(&answer)) };
     let body = api::RaisedLevel {

@@ -37,15 +37,19 @@ pub(crate) fn operations() -> Vec<Operation> {
     vec![
         get("listFreezes", "/v1/freezes", Permission::ANY_KEY, list)
             .summary("List active freezes")
+            .at_any_level()
             .query(READ),
         put("createFreeze", "/v1/freezes", FREEZE, set)
             .summary("Freeze the execution of allowed intents")
+            .at_any_level()
             .statuses(&[200, 201]),
         get("getFreeze", "/v1/freezes/{id}", Permission::ANY_KEY, one)
             .summary("Read a freeze and list the orders still running")
+            .at_any_level()
             .query(READ),
         post("unfreeze", "/v1/freezes/{id}/unfreeze", FREEZE, unfreeze)
             .summary("End a freeze")
+            .at_any_level()
             .statuses(&[200, 202]),
     ]
 }

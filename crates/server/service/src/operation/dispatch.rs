@@ -34,7 +34,7 @@ impl Operation {
     /// Answers a request.
     ///
     /// # Errors
-    /// In this order: 400 for an unknown query parameter, 401, 429, the errors of an unreadable
+    /// In this order: those of [`Self::begin`], 401, 429, the errors of an unreadable
     /// body, 403, and those of the operation.
     pub async fn dispatch(
         &'static self,
@@ -44,7 +44,7 @@ impl Operation {
     ) -> Result<Encoded, Problem> {
         let misdeclared = || Problem::internal().because(&"no function fits this operation");
         let function = self.function.as_ref().ok_or_else(misdeclared)?;
-        let call = Call::new(app, head, &self.permission, self.query)?;
+        let call = self.begin(app, head).await?;
         // Rare steps are boxed, so that this future stays small.
         let (mut principal, is_uncharged) = if self.permission.credential == Credential::Key {
             let call = call.authenticate().await?;
@@ -75,6 +75,18 @@ impl Operation {
             return Err(refusal);
         }
         (function.start)(principal, body).ok_or_else(misdeclared)?.await
+    }
+
+    /// Reads the head of a request, which may be for a route that the HTTP server runs itself.
+    ///
+    /// # Errors
+    /// 400 for an unknown query parameter, and 503 if the feature level is too low for this node.
+    pub async fn begin(&'static self, app: App, head: RequestHead) -> Result<Box<Call>, Problem> {
+        let call = Call::new(app, head, &self.permission, self.query)?;
+        if self.needs_serving_level {
+            call.app.gate.need_serving_level().await?;
+        }
+        Ok(call)
     }
 
     async fn authorize(&self, call: &mut Authed) -> Result<(), Problem> {

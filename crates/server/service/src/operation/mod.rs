@@ -38,6 +38,8 @@ pub struct Operation {
     pub body: Option<Content>,
     /// The answers other than errors. A status comes once for each body that it can have.
     pub answers: Vec<(u16, Option<Content>)>,
+    /// Whether it is refused while the feature level is too low for this node to serve.
+    needs_serving_level: bool,
     function: Option<Erased>,
 }
 
@@ -75,6 +77,7 @@ impl Operation {
             query: &[],
             body: None,
             answers: Vec::new(),
+            needs_serving_level: permission.credential != Credential::None,
             function: None,
         }
     }
@@ -91,6 +94,11 @@ impl Operation {
 
     pub(crate) fn query(self, query: &'static [&'static str]) -> Self {
         Self { query, ..self }
+    }
+
+    /// For what operators need in order to finish or abandon an upgrade.
+    pub(crate) fn at_any_level(self) -> Self {
+        Self { needs_serving_level: false, ..self }
     }
 
     pub(crate) fn deprecated(self) -> Self {

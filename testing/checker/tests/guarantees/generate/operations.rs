@@ -2,19 +2,16 @@
 
 use std::collections::VecDeque;
 
-use types::levels::FEATURE_LEVEL;
+use types::levels::{FEATURE_LEVEL, OLDEST_SERVING_LEVEL};
 
 use super::{Dice, Steps};
 use crate::model::{Intent, Model};
 use crate::scenario::Operation::{self, BackUp, EndPrecaution, Restore, TakeOver, Upgrade};
 use crate::scenario::Step;
 
-/// The level of the last release. Older levels have faults that the model does not permit.
-const RELEASED_LEVEL: u32 = 17;
-
 /// The level at which the histories of a policy begin, in a campaign for this level.
 pub(crate) fn first_level(dice: &mut Dice, level: u32) -> u32 {
-    if level == FEATURE_LEVEL && dice.percent(20) { RELEASED_LEVEL } else { level }
+    if level == FEATURE_LEVEL && dice.percent(20) { OLDEST_SERVING_LEVEL } else { level }
 }
 
 /// The rest of a history.
@@ -22,21 +19,16 @@ pub(crate) struct Outline {
     dice: Dice,
     /// `None` stands for any step that is not an operation.
     places: VecDeque<Option<Operation>>,
-    /// Whether the history begins at the released level, to which a restore may also go back.
-    is_behind: bool,
-    /// A step that waits for an upgrade.
-    postponed: Option<Step>,
 }
 
 impl Outline {
     /// An outline without operations.
     pub(crate) fn new(dice: Dice, length: usize) -> Self {
-        Self { dice, places: vec![None; length].into(), is_behind: false, postponed: None }
+        Self { dice, places: vec![None; length].into() }
     }
 
     /// Adds restores to some histories, and an upgrade to each that begins at an older level.
     pub(crate) fn add_operations(&mut self, first_level: u32) {
-        self.is_behind = first_level < FEATURE_LEVEL;
         if self.dice.percent(15) {
             let place = self.place();
             self.places.truncate(place);
@@ -45,7 +37,7 @@ impl Outline {
             }
             self.places.extend([None; 4]);
         }
-        if self.is_behind {
+        if first_level < FEATURE_LEVEL {
             let place = self.place();
             self.places.insert(place, Some(Upgrade));
             self.places.extend([None; 2]);
@@ -54,18 +46,6 @@ impl Outline {
 
     /// The next step, or `None` at the end of the history.
     pub(crate) fn next(&mut self, steps: &mut Steps, model: &Model) -> Option<Step> {
-        if let Some(step) = self.postponed.take() {
-            return Some(step);
-        }
-        let step = self.choose(steps, model)?;
-        if self.is_behind && may_meet_released_fault(&step, model) {
-            self.postponed = Some(step);
-            return Some(Step::Operate(Upgrade));
-        }
-        Some(step)
-    }
-
-    fn choose(&mut self, steps: &mut Steps, model: &Model) -> Option<Step> {
         // Undos run rarely and briefly, so the next operation does not wait for its place.
         let has_running_undo = model.intents.values().any(Intent::is_running_undo);
         if has_running_undo && let Some(place) = self.places.iter().position(Option::is_some) {
@@ -98,16 +78,5 @@ impl Outline {
                 self.places.extend(vec![None; self.dice.below(steps_max + 1)]);
             }
         }
-    }
-}
-
-/// Whether a step may meet a fault of the released level. `corrections.rs` shows each of them.
-fn may_meet_released_fault(step: &Step, model: &Model) -> bool {
-    match step {
-        Step::Operate(TakeOver) => true,
-        Step::RollBack { original, .. } => {
-            model.intents.get(original).is_some_and(Intent::may_be_hidden)
-        }
-        _ => false,
     }
 }

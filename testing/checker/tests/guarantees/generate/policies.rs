@@ -21,23 +21,18 @@ pub(crate) fn policy(dice: &mut Dice, level: u32) -> (Policy, Resource) {
         }
         gates.push(Gate { id: gates.len(), when, rules, ..gates[0] });
     }
-    if Feature::NamedApprovers.is_on_at(level) {
-        name_approvers(dice, &mut gates);
-    }
+    name_approvers(dice, &mut gates);
     let pin = dice.percent(35).then(|| dice.pick(&[Field::Payee, Field::Balance, Field::All]));
-    let pin = pin.filter(|_| Feature::LookupOptions.is_on_at(level));
     let mut policy = Policy { gates, pin, is_per_record: dice.percent(50), ..Policy::default() };
-    if Feature::LookupOptions.is_on_at(level) {
-        policy.retries = dice.percent(40);
-        if main != Resource::Debit && dice.percent(50) {
-            policy.gates.iter_mut().for_each(exempt_rollbacks);
-        }
+    policy.retries = dice.percent(40);
+    if main != Resource::Debit && dice.percent(50) {
+        policy.gates.iter_mut().for_each(exempt_rollbacks);
     }
     if Feature::Privacy.is_on_at(level) && !needs_security(&policy) && dice.percent(30) {
         let chosen = dice.below(policy.gates.len());
         policy.gates[chosen].is_restricted = true;
     }
-    if Feature::Declarations.is_on_at(level) && dice.percent(30) {
+    if dice.percent(30) {
         let incomplete = Declarations::AllBut(dice.pick(&RESOURCES));
         policy.declarations = dice.pick(&[Declarations::Meanings, incomplete]);
         policy.has_schema = dice.percent(50);
@@ -54,7 +49,7 @@ pub(crate) fn policy(dice: &mut Dice, level: u32) -> (Policy, Resource) {
         ];
         policy.gates[chosen].edit(dice.pick(&edits));
     }
-    if Feature::RuleApprovers.is_on_at(level) && dice.percent(25) {
+    if dice.percent(25) {
         for at in 0..policy.gates.len() {
             policy.gates[at].own_approvers = own_approvers(dice, &policy, &policy.gates[at]);
         }

@@ -53,7 +53,7 @@ const OPTIONAL: [(usize, usize, Maker); 22] = [
     (55, 4, Steps::wait),
 ];
 
-/// The same for the steps that need [`types::Feature::NamedApprovers`].
+/// The same for the steps about approvers from data.
 const ON_APPROVERS: [(usize, usize, Maker); 4] = [
     (70, 12, Steps::change_manager),
     (80, 12, Steps::vote_as_owner),
@@ -85,15 +85,13 @@ impl Steps {
             chosen.map(|(_, weight, maker)| (weight, maker)).chain(PROGRESS).collect();
         let (oddness, prefers_text) = (dice.pick(&[0, 10, 30]), dice.percent(8));
         let (second_records, planned) = (dice.pick(&[0, 0, 50]), VecDeque::new());
-        let has_runs = Feature::RunApprovals.is_on_at(level) && dice.percent(20);
+        let has_runs = dice.percent(20);
         if has_runs {
             makers.push((15, Self::approve_run));
-            makers.extend(Feature::Jobs.is_on_at(level).then_some((3, Self::restart_job as Maker)));
+            makers.push((3, Self::restart_job));
         }
-        if Feature::NamedApprovers.is_on_at(level) {
-            let chosen = ON_APPROVERS.into_iter().filter(|(share, ..)| dice.percent(*share));
-            makers.extend(chosen.map(|(_, weight, maker)| (weight, maker)));
-        }
+        let chosen = ON_APPROVERS.into_iter().filter(|(share, ..)| dice.percent(*share));
+        makers.extend(chosen.map(|(_, weight, maker)| (weight, maker)));
         if main == Resource::Mandate && Feature::PreviewRetries.is_on_at(level) {
             makers.push((2, Self::preview_outage));
         }

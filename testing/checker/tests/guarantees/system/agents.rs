@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use gate::{Piece, SubmitRequest};
 use ledger::forms::Reply;
 use serde_json::json;
-use types::{Digest, Feature, PayloadKind, Proposal};
+use types::{Digest, PayloadKind, Proposal};
 
 use super::runs::run_name;
 use super::views::phase;
@@ -19,13 +19,11 @@ impl System {
         request: Request,
         mode: SubmitMode,
     ) -> Option<()> {
-        let has_repeats = answered(self.gate.has_feature(Feature::Repeats));
-        let mode = if mode.joins() && !has_repeats { SubmitMode::Join } else { mode };
         let mut body =
             SubmitRequest { joins: mode.joins(), repeats: repeats(mode), ..body(request) };
         body.run_start = self.present_start(request, mode);
         if mode == SubmitMode::Claim {
-            body.claim = answered(self.gate.new_submit_claim(Digest::of(b"nonce"), None));
+            body.claim = self.gate.new_submit_claim(Digest::of(b"nonce"), None);
         }
         let answer = answered(self.gate.submit(&self.principals.agents[request.agent], body).await);
         self.submitted(name, request, mode, answer.reply)?;

@@ -188,7 +188,7 @@ impl System {
                 executed_at: None,
             };
             answered(self.gate.report_by_key(&self.principals.admin, report, None).await);
-            if has_states && answered(self.gate.has_feature(Feature::GuardedRollbacks)) {
+            if has_states {
                 self.emit(Event::StatesKept(name));
             }
         } else {

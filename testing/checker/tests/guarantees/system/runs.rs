@@ -4,7 +4,7 @@ use gate::SubmitRequest;
 use ledger::forms::execution::Starter;
 use ledger::forms::runs::{RunAction, StartId};
 use ledger::query;
-use types::{Feature, IntentId};
+use types::IntentId;
 
 use super::agents::{body, repeats};
 use super::views::phase;
@@ -20,7 +20,6 @@ pub(super) fn run_name(run: u8) -> String {
 
 impl System {
     pub(super) async fn supersede(&mut self, agent: usize) -> Option<()> {
-        answered(self.gate.has_feature(Feature::Jobs)).then_some(())?;
         let (agent, action) =
             (&self.principals.agents[agent], RunAction::Supersede(self.gate.new_start_id()));
         accepted(self.gate.change_run(agent, &run_name(JOB), action, None).await).map(drop)
@@ -72,7 +71,7 @@ impl System {
     /// The start that a call names, if it belongs to a job.
     pub(super) fn present_start(&self, request: Request, mode: SubmitMode) -> Option<StartId> {
         let is_job = request.run == Some(JOB) && matches!(mode, SubmitMode::Once(_));
-        (is_job && answered(self.gate.has_feature(Feature::Jobs))).then_some(())?;
+        is_job.then_some(())?;
         let agent = self.principals.agents[request.agent].agent.id;
         Some(self.query(|state| query::run(state, NS, agent, &run_name(JOB))).start)
     }

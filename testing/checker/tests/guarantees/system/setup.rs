@@ -8,7 +8,7 @@ use cluster_log::Log as _;
 use gate::keys::ApiKey;
 use gate::{Caller, DocumentChecks, Gate, NewPrincipal, Settings};
 use ledger::query;
-use types::{Feature, LogIndex, LogTime, Role};
+use types::{LogIndex, LogTime, Role};
 
 use super::log::{MemoryLog, State};
 use super::{Principals, System, Target, answered, yaml};
@@ -32,10 +32,7 @@ impl Snapshot {
         let key = ApiKey::draw();
         answered(gate.bootstrap_at(level, &log.status().cluster_id, &key).await);
         let principals = Arc::new(register_everybody(&gate, &key).await);
-        let destinations = yaml::DESTINATIONS.map(|(name, text)| match level {
-            level if Feature::UnreachableWaits.is_on_at(level) => (name.into(), text.into()),
-            _ => (name.into(), text.replace("if_unreachable: wait, ", "").into()),
-        });
+        let destinations = yaml::DESTINATIONS.map(|(name, text)| (name.into(), text.into()));
         answered(gate.apply_destinations(&principals.admin, destinations.into(), None).await);
         let epoch = answered(gate.take_over().await);
 

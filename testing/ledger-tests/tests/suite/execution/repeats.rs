@@ -27,7 +27,7 @@ struct Doubt {
 impl Doubt {
     fn new(target_key: Option<&str>) -> Self {
         let mut scene = Scene::of(false);
-        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::TargetKeys.level()));
+        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(18));
         scene.node.apply_destinations(Vec::new());
         let payload = json!({ "lead": 1, "records": [] });
         let request = json!({ "resource": "phone", "payload": payload, "expires_in_ms": HOUR_MS });

@@ -6,7 +6,6 @@ use ledger::forms::{Command, Reply};
 use ledger::query;
 use proptest::prelude::*;
 use serde_json::{Value, json};
-use types::Feature;
 use types::limits::{TWINS_INDEXED_MAX, TWINS_LISTED_MAX};
 use types::*;
 
@@ -141,7 +140,7 @@ proptest! {
 
 #[test]
 fn a_repeat_window_begins_when_its_intent_ends_and_leaves_no_row() {
-    let (mut node, agent, _) = cluster(Feature::Repeats.level());
+    let (mut node, agent, _) = cluster(16);
     let send = |node: &mut Node| {
         let Command::Submit(mut submit) = claiming(node, &call(1, true)) else { unreachable!() };
         submit.repeats = Some(ledger::forms::intents::Repeats { window_ms: 10_000, key: None });

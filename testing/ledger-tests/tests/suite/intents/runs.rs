@@ -26,7 +26,7 @@ fn submit(node: &mut Node, agent: KeyId, run_start: Option<StartId>) -> String {
 
 #[test]
 fn only_the_present_start_of_an_agents_run_submits() {
-    let (mut node, agent, _) = cluster(Feature::Jobs.level());
+    let (mut node, agent, _) = cluster(18);
     let other = node.register("other", Role::Agent, None);
     change(&mut node, agent, RunAction::Supersede(StartId(7)));
     let cases = [
@@ -44,7 +44,7 @@ fn only_the_present_start_of_an_agents_run_submits() {
 
 #[test]
 fn row_is_removed_once_it_has_not_changed_for_its_lifetime() {
-    let (mut node, agent, _) = cluster(Feature::Jobs.level());
+    let (mut node, agent, _) = cluster(18);
     change(&mut node, agent, RunAction::Join);
     node.pass(RUN_KEPT_MS - 1);
     change(&mut node, agent, RunAction::Succeed { start: StartId::FIRST, is_job: true });

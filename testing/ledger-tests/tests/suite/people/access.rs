@@ -188,7 +188,7 @@ fn api_keys_leave_with_their_person_except_that_of_the_last_admin() {
         [(RefusalCause::UnusableClaims, Active), (RefusalCause::NoRole, Suspended)]
     {
         let (mut scene, _) = with_sam();
-        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::LeaverKeys.level()));
+        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(12));
         let laptop = AgentId(scene.node.register("laptop", Role::Reviewer, None).0);
         let admin = query::key(&scene.node.state, ADMIN).unwrap().unwrap().agent;
         let SignIn { identity, name, .. } = scene.session("sam", Role::Reviewer, &[]);

@@ -2,7 +2,6 @@
 
 use ledger::forms::Command;
 use ledger::forms::table::Table;
-use ledger::query;
 use serde_json::json;
 
 use super::{HOUR_MS, Scene};
@@ -50,15 +49,4 @@ fn counters_expire_and_verdicts_stay() {
     scene.node.pass(101 * HOUR_MS);
     scene.node.pass(HOUR_MS);
     assert_eq!((scene.rows(&counters), scene.rows(&[Table::ShadowVerdicts])), (0, 3));
-}
-
-#[test]
-fn shadow_mode_waits_for_its_feature_level() {
-    let set = query::policy_set(&scene().node.state, crate::support::NS).unwrap();
-    let problems = policy_compiler::beyond_level(&set, 12);
-    assert!(
-        problems[0].message.starts_with("`mode: shadow` needs feature level 13"),
-        "{problems:?}"
-    );
-    assert_eq!(policy_compiler::beyond_level(&set, 13), []);
 }

@@ -1,7 +1,5 @@
 //! A UUID is one key in either letter case, also with what was booked below feature level 16.
 
-use types::Feature;
-
 use super::*;
 
 const LOWER: &str = "3f2b8c1e-9d4a-4b7e-a1c0-5e6f7a8b9c0d";
@@ -16,7 +14,7 @@ fn pay(scene: &mut Scene, to: &str, amount: u64) -> &'static str {
 }
 
 fn raise_level(scene: &mut Scene) {
-    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::UuidKeys.level()));
+    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(16));
 }
 
 #[test]

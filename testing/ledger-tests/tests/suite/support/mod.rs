@@ -5,6 +5,7 @@ pub mod crm;
 pub mod decisions;
 mod effects;
 mod hints;
+mod old_facts;
 pub mod phone;
 pub mod revising;
 mod settings;
@@ -287,8 +288,8 @@ impl Node {
         let inputs = payloads::Inputs { now: self.now, ..Default::default() };
         let subject =
             Subject { namespace: NS, proposal, payload, metadata: None, has_rows: false, inputs };
-        let engine = self.engine().at_level(query::feature_level(&self.state).unwrap());
-        engine.shadow_facts(&subject, None).map(Box::new)
+        let facts = self.engine().shadow_facts(&subject, None)?;
+        Some(Box::new(old_facts::at_level(facts, &self.state)))
     }
 
     pub fn facts(&self, proposal: &Proposal, payload: &Payload, has_rows: bool) -> policy::Facts {
@@ -297,7 +298,7 @@ impl Node {
         let set = version.map(|version| self.state.destinations(NS, version).unwrap());
         let serving = set.as_ref().and_then(|set| destination::serving(set, &proposal.destination));
         let declared = serving.and_then(|found| found.environment.clone());
-        let engine = self.engine().at_level(query::feature_level(&self.state).unwrap());
+        let engine = self.engine();
         let mut answers = Vec::new();
         let mut facts = loop {
             let inputs =
@@ -325,7 +326,7 @@ impl Node {
         let path = serving.and_then(|found| found.order_by.as_deref());
         facts.order_key =
             path.map(|path| Digest::of(payload.key_at(path).unwrap_or_default().as_bytes()));
-        facts
+        old_facts::at_level(facts, &self.state)
     }
 
     /// Brings destinations into force.

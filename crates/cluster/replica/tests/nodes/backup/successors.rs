@@ -2,15 +2,15 @@
 
 use std::time::{Duration, Instant};
 
-use cluster_log::{Log as _, ProposeError, Status};
-use ledger::query::ClusterMode;
+use cluster_log::{Log as _, Status};
+use ledger::query::{self, ClusterMode};
 use replica::{Config, Replica, Restored, newer_backup};
 use tokio::net::TcpListener;
 use types::LogIndex;
 
 use super::site::{Site, Uploads, backed_up, start, stop, until};
 use crate::common::cluster::{Cluster, is_voter};
-use crate::common::{bootstrap, create_namespace, propose, take_over};
+use crate::common::{bootstrap, create_namespace, propose, raise_level, take_over};
 
 fn is_unsure(replica: &Replica) -> bool {
     replica.status().warnings.iter().any(|warning| warning.code == "successor_unknown")
@@ -40,8 +40,12 @@ async fn a_cluster_goes_on_without_its_bucket_and_stops_when_that_shows_a_succes
 
     site.uploads.send_replace(Uploads::Work);
     until("it is replaced", || old.cluster_mode() == Some(ClusterMode::Replaced)).await;
-    assert_eq!(old.wait_for_successor_check().await, Err(ProposeError::Replaced));
-    assert!(!is_unsure(&old));
+    assert!(old.may_be_replaced() && !is_unsure(&old));
+    // The ledger records the successor once its level is raised, and then refuses claims itself.
+    propose(&old, raise_level(2)).await;
+    old.wait_for_successor_check().await.unwrap();
+    let recorded = old.state().with_view(|view, _| query::cluster_mode(view)).unwrap();
+    assert_eq!(recorded, Ok(Some(ClusterMode::Replaced)));
     stop(old).await;
 }
 

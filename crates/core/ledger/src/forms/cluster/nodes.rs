@@ -131,8 +131,8 @@ pub enum ClusterEvent {
     FeatureLevelRaised {
         /// The level in force now.
         level: u32,
-        /// By whom.
-        by: AgentId,
+        /// By whom; `None` if the cluster raised it by itself.
+        by: Option<AgentId>,
     },
     /// A node was admitted.
     NodeAdmitted {

@@ -29,7 +29,7 @@ impl<R: Read> Recorder<R> {
                 self.ledger.chores().rotation |=
                     !Feature::Encryption.is_on_at(before) && Feature::Encryption.is_on_at(*level);
                 self.ledger.put(table::meta(Meta::FeatureLevel), encode(level));
-                (Some(*by), LeafBody::FeatureLevelRaised(*level))
+                (*by, LeafBody::FeatureLevelRaised(*level))
             }
             ClusterEvent::NodeAdmitted { node } => {
                 self.put_new_node(stamp, node)?;

@@ -9,6 +9,7 @@ use types::limits::{INDEXED_BYTES_MAX, PAGE_LOOKS_MAX};
 
 use crate::intents::batch::{ndjson, send};
 use crate::intents::search::find;
+use crate::old_rows::applied_at;
 use crate::support::{TestApi, bearer};
 
 const GATES: &str = "
@@ -73,12 +74,13 @@ async fn assert_selects(api: &TestApi, query: &str, expected: &[&String]) {
 async fn intents_are_selected_whether_or_not_they_were_indexed() {
     let api = TestApi::open().await;
     declare(&api, &[]).await;
+    let old = applied_at(&api, 15, api.submit(payment("pay.refund", "Ada", 1))).await;
     api.get("/v1/intents?subject=ada", &api.auditor).await.is(400);
     let undeclared = api.submit(payment("pay.refund", "ADA", 2)).await;
     declare(&api, &["pay.refund"]).await;
     let indexed = api.submit(payment("pay.refund", "ada", 1)).await;
     let credit = api.submit(payment("pay.credit", "ada", 3)).await;
-    assert_selects(&api, "subject=aDa", &[&undeclared, &indexed]).await;
+    assert_selects(&api, "subject=aDa", &[&old, &undeclared, &indexed]).await;
 
     declare(&api, &["pay.*"]).await;
     let revised = api.submit(payment("pay.refund", "bo", 4)).await;
@@ -93,12 +95,12 @@ async fn intents_are_selected_whether_or_not_they_were_indexed() {
     add_notes(&api, 260).await;
 
     let cases: [(&str, &[&String]); 13] = [
-        ("subject=customer=aDa", &[&undeclared, &indexed, &credit, &revised]),
+        ("subject=customer=aDa", &[&old, &undeclared, &indexed, &credit, &revised]),
         ("subject=ada&resource=pay.c*", &[&credit]),
         ("subject=cy&agent=crm-bot", &[&many, &large]),
         ("subject=bo", &[]),
         ("search=%22bo%22&outcome=held", &[&revised]),
-        ("record=1", &[&indexed]),
+        ("record=1", &[&old, &indexed]),
         ("record=139", &[&many, &large]),
         ("record=6", &[&revised]),
         ("record=13", &[]),

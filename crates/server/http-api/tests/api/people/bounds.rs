@@ -2,6 +2,7 @@
 //! are remembered.
 
 use super::*;
+use crate::old_rows::applied_at;
 
 const HOLD_ALL: &str = "\
 lists: {vendors: [acme]}
@@ -96,6 +97,19 @@ async fn a_condition_covers_only_what_is_true_for_every_record() {
         assert_eq!(made.text("where"), condition);
         assert_eq!(submit(&api, &payload).await.text("phase"), phase, "{condition}: {payload}");
     }
+}
+
+#[tokio::test]
+async fn a_standing_approval_of_level_16_still_covers_only_its_own_condition() {
+    let gates = "gates: [{name: all, resource: tool, policies: [
+        {require_approval_when: payload.amount > 100},
+        {require_approval_when: payload.amount < 0}]}]";
+    let (api, sample) = (TestApi::policed(&[("all", gates)]).await, json!({ "amount": 200 }));
+    let given = applied_at(&api, 16, standing(&api, &sample, json!({}))).await.is(201);
+
+    let covered = submit(&api, &json!({ "amount": 300 })).await;
+    assert_eq!(covered.body["standingApprovalId"], given.body["id"]);
+    assert_eq!(submit(&api, &json!({ "amount": -1 })).await.text("phase"), "held");
 }
 
 #[tokio::test]
