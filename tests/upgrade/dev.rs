@@ -20,7 +20,8 @@ async fn dev_applies_todays_policies_to_the_data_of_the_first_release() {
     // The first line of a signed head ends with the cluster's id.
     let head = fs::read_to_string(home.join("trusted.txt")).unwrap();
     let id = head.lines().next().unwrap().rsplit('/').next().unwrap();
-    sample.run(&["cluster", "certificates", "--nodes", "1", "--dir", "dev/ca", "--cluster-id", id]);
+    fs::create_dir(home.join("dev/ca")).unwrap();
+    fs::write(home.join("dev/ca/cluster-id"), id).unwrap();
 
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/policies");
     let dev = Dev::start(home, &examples, base_port());

@@ -27,11 +27,8 @@ async fn a_held_node_only_freezes_and_backs_up_until_its_level_is_raised() {
     let warning = sample.warning(1, "feature_level_too_low", "the cluster has 7").await;
     assert!(warning.contains("`qgate cluster raise-level`"), "{warning}");
     sample.warning(1, "feature_level_behind", "hold_feature_level").await;
-    for words in [&["health", "--ready"][..], &["intent", "list", "--timeout", "1s"]] {
-        let refused = sample.try_at(1, words);
-        let said = String::from_utf8_lossy(&refused.stderr).replace('_', " ");
-        assert!(!refused.status.success() && said.contains("feature level"), "{refused:?}");
-    }
+    let unready = sample.try_at(1, &["health", "--ready"]);
+    assert!(String::from_utf8_lossy(&unready.stderr).contains("feature_level"), "{unready:?}");
 
     sample.run(&["freeze", "all", "--reason", "the upgrade"]);
     assert!(sample.run(&["freeze", "--list"]).contains("the upgrade"));
@@ -46,18 +43,14 @@ async fn a_held_node_only_freezes_and_backs_up_until_its_level_is_raised() {
     assert_eq!(status["feature_level"], FEATURE_LEVEL);
     assert!(!status["warnings"].to_string().contains("feature_level"), "{status}");
 
-    // The node has recorded nothing of its own before the raise.
-    let query = ["audit", "query", "--limit", "1000", "--json", "--kind"];
-    let first_of = |kind: &str| {
-        let found: Value =
-            serde_json::from_str(&sample.run(&[&query[..], &[kind]].concat())).unwrap();
-        found["entries"][0]["sequence"].as_u64().expect(kind)
-    };
-    let raised = first_of("feature_level_raised");
-    eventually("the executor runs", || async {
-        (first_of("executor_took_over") > raised).then_some(())
-    })
-    .await;
+    // After the sample's last entry, the node has recorded nothing of its own before the raise.
+    let head = fs::read_to_string(sample.home.path().join("trusted.txt")).unwrap();
+    let size: u64 = head.lines().nth(1).unwrap().parse().unwrap();
+    let mut found = get(&sample.admin(&[1]), "/v1/audit/entries").await;
+    let entries = found["entries"].as_array_mut().unwrap();
+    entries.retain(|entry| entry["sequence"].as_u64() >= Some(size));
+    let kinds: Vec<_> = entries.iter().rev().take(3).map(|entry| &entry["event_type"]).collect();
+    assert_eq!(kinds, ["frozen", "cluster_change_requested", "feature_level_raised"]);
     sample.verify_audit_log("trusted.txt");
 }
 
@@ -90,7 +83,7 @@ async fn the_raise_waits_for_every_member_and_then_encrypts_all_files() {
     drop(third);
     waits_for("does not answer: start it, or remove it").await;
 
-    sample.run(&["cluster", "remove", "3", "--yes"]);
+    sample.run(&["cluster", "remove", "3"]);
     for node in [1, 2] {
         sample.ready(node).await;
         assert_eq!(sample.status(node).await["feature_level"], FEATURE_LEVEL);

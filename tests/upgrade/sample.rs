@@ -231,14 +231,15 @@ pub(crate) async fn get(client: &Client, path: &str) -> Value {
 }
 
 /// Fields may have been added since; none is missing or differs. Key fields are not stored: each
-/// build picks them from the payload, which is compared itself.
+/// build picks them from the payload, which is compared itself. Whether a standing approval is
+/// `outdated` depends on the feature level, and has its own test.
 pub(crate) fn assert_has(now: &Value, then: &Value, place: &str) {
     match (now, then) {
         (Value::Object(now), Value::Object(then)) => {
             for (name, then) in then {
                 let place = format!("{place}.{name}");
                 let now = now.get(name).expect(&place);
-                if name != "key_fields" {
+                if name != "key_fields" && name != "outdated" {
                     assert_has(now, then, &place);
                 }
             }

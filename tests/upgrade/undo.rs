@@ -34,10 +34,11 @@ async fn records_and_statements_that_releases_wrote_are_restored() {
         admin.send(put.yaml(document.into_bytes())).await.unwrap();
     }
 
-    // The gate keeps the images of statements only from feature level 17 on.
-    let (all, records) = (json!({ "restored": 5 }), json!({ "restored": 3, "irreversible": 2 }));
+    // At level 16, a statement left no images, so the added row may be the last copy of its rows.
+    let all = json!({ "restored": 5 });
+    let some = json!({ "restored": 2, "kept": 1, "irreversible": 2 });
     for (run, counts, expected) in [
-        ("level_16", &records, "1:70 2:70 3:70 4:0 5:0"),
+        ("level_16", &some, "1:70 2:70 3:70 4:0 5:0 6:1"),
         ("level_17", &all, RESTORED),
         ("planned_17", &all, RESTORED),
         ("level_18", &all, RESTORED),

@@ -193,11 +193,10 @@ fn next_without_quorum(refusal: &Refusal) -> String {
         return RUN_AGAIN.into();
     }
     if refusal.message.contains(api::STALE_READ_ADVICE) {
-        return "add `--consistency stale`, or see which nodes are unreachable with \
-                `qgate cluster status`"
+        return "add `--consistency stale`, or see what is wrong with `qgate cluster status`"
             .into();
     }
-    "see which nodes are unreachable with `qgate cluster status`, then run the command again".into()
+    "see what is wrong with `qgate cluster status`, then run the command again".into()
 }
 
 fn next_without_archive(refusal: &Refusal) -> String {

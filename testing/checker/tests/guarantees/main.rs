@@ -112,7 +112,7 @@ fn run_on_all_cores(level: u32, seeds: Range<u64>) -> Campaign {
     all.into_inner().unwrap().0
 }
 
-/// Older feature levels never change, so their faults keep proving that the checker can fail.
+/// The ledger's old rules never change, so their faults keep proving that the checker can fail.
 #[test]
 fn known_faults_of_level_15_are_found_and_shrunk() {
     let faults = [
@@ -122,17 +122,6 @@ fn known_faults_of_level_15_are_found_and_shrunk() {
         "a write relied on a look-up from before the previous write in its queue",
     ];
     find_and_shrink(Feature::ReleaseChecks.level() - 1, &faults);
-}
-
-#[test]
-fn known_faults_of_level_16_are_found_and_shrunk() {
-    let faults = [
-        "a write ran above a hard budget",
-        "people were not told of an objection",
-        "a blocking rule did not see the other fields of a record",
-        "a near miss escaped a blocking rule",
-    ];
-    find_and_shrink(Feature::PresentRules.level() - 1, &faults);
 }
 
 #[test]

@@ -176,7 +176,8 @@ async fn wait_ready_to_lead(core: &Core, node: u64) -> Result<(), ChangeError> {
         if Instant::now() > ends {
             return Err(refused(format!(
                 "node {node} must not lead now: it is down, stopping or has just started, its \
-                 clock is off, or its links to a majority are down; see its status and its log"
+                 clock is off, its links to a majority are down, or the feature level is too low \
+                 for its build; see its status and its log"
             )));
         }
         tokio::time::sleep(Duration::from_millis(20)).await;

@@ -5,6 +5,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use cluster_keys::seal::DataKey;
 use cluster_log::Log as _;
 use ledger::forms::cluster::{ChangeCluster, NewNode};
 use replica::clock::{MachineTime, Reading, TimeSource};
@@ -29,7 +30,8 @@ fn dirs<const N: usize>() -> [TempDir; N] {
 }
 
 fn node(id: u64, dir: &Path) -> Config {
-    Config { node: NodeId(id), begin: Begin::Resume, ..config(dir) }
+    let data_key = DataKey::from_hex(&"7".repeat(64)).expect("a key");
+    Config { node: NodeId(id), begin: Begin::Resume, data_key, ..config(dir) }
 }
 
 fn words() -> RestoreReason {

@@ -56,25 +56,12 @@ impl Gate {
     /// What an upgrade that is under way waits for.
     #[must_use]
     pub fn upgrade_warnings(status: &Status, active: u32) -> Vec<Warning> {
-        let mut warnings = Vec::new();
-        if active < OLDEST_SERVING_LEVEL {
-            let can_raise =
-                supported_level(status).is_ok_and(|level| level >= OLDEST_SERVING_LEVEL);
-            let next = if can_raise {
-                "raise the level first, with `qgate cluster raise-level`"
-            } else {
-                "first do what the upgrade waits for"
-            };
-            let message = format!(
-                "it decides and sends nothing below feature level {OLDEST_SERVING_LEVEL}, and the \
-                 cluster has {active}: {next}"
-            );
-            let (code, node) = ("feature_level_too_low", Some(status.node));
-            warnings.push(Warning { code, is_only_advice: false, node, message });
-        }
+        let mut warnings = Vec::from_iter(level_too_low(status, active));
         let advice = |code, node, message| Warning { code, is_only_advice: true, node, message };
+        let is_held = holders(status).next().is_some() || active == FEATURE_LEVEL;
+        let then = if is_held { "" } else { ", and then raises the level for good" };
         for (node, why) in awaited_nodes(status, active) {
-            let message = format!("the upgrade waits for this node; it {why}");
+            let message = format!("the upgrade waits for this node{then}; it {why}");
             warnings.push(advice("upgrade_waits", Some(node), message));
         }
         for node in holders(status).filter(|_| active < FEATURE_LEVEL) {
@@ -89,7 +76,7 @@ impl Gate {
 
     /// Runs until the cluster has this build's newest feature level.
     pub async fn run_upgrade(self: Arc<Self>) {
-        let (mut wakeups, mut logged) = (self.wakeups(PAUSE), Vec::new());
+        let (mut wakeups, mut logged) = (self.wakeups(PAUSE), None);
         loop {
             let read = self.look(|state, _| {
                 Ok(query::cluster(state)?.map(|_| query::feature_level(state)).transpose()?)
@@ -111,7 +98,7 @@ impl Gate {
     async fn advance_upgrade(
         &self,
         active: u32,
-        logged: &mut Vec<Warning>,
+        logged: &mut Option<Warning>,
     ) -> Result<(), GateError> {
         let status = self.log.status();
         let is_leader = self.leading_term().is_some();
@@ -121,12 +108,11 @@ impl Gate {
                 self.without_key(NamespaceId::DEFAULT, raise).await?;
                 tracing::info!(from = active, to = FEATURE_LEVEL, "raised the feature level");
             }
-        } else if active < OLDEST_SERVING_LEVEL && status.leader.is_some() {
-            let warnings = Self::upgrade_warnings(&status, active);
-            for warning in warnings.iter().filter(|warning| !logged.contains(warning)) {
-                tracing::warn!(node = warning.node.map(|node| node.0), "{}", warning.message);
+        } else if let Some(warning) = status.leader.and(level_too_low(&status, active)) {
+            if logged.as_ref() != Some(&warning) {
+                tracing::warn!(node = status.node.0, "{}", warning.message);
+                *logged = Some(warning);
             }
-            *logged = warnings;
             if is_leader {
                 self.settle_without_executor().await?;
             }
@@ -143,6 +129,23 @@ impl Gate {
         }
         Ok(())
     }
+}
+
+fn level_too_low(status: &Status, active: u32) -> Option<Warning> {
+    if active >= OLDEST_SERVING_LEVEL {
+        return None;
+    }
+    let next = if supported_level(status).is_ok_and(|level| level >= OLDEST_SERVING_LEVEL) {
+        "raise the level first, with `qgate cluster raise-level`"
+    } else {
+        "to raise it, first do what the warnings `upgrade_waits` of the status say"
+    };
+    let message = format!(
+        "it decides and sends nothing below feature level {OLDEST_SERVING_LEVEL}, and the cluster \
+         has {active}: {next}"
+    );
+    let (code, node) = ("feature_level_too_low", Some(status.node));
+    Some(Warning { code, is_only_advice: false, node, message })
 }
 
 /// The highest feature level that every member supports, or which member cannot follow a raise.
@@ -168,6 +171,13 @@ fn awaited_nodes(status: &Status, active: u32) -> Vec<(NodeId, String)> {
     };
     let why = |seen: Option<&PeerStatus>| match seen {
         None => Some(SILENT.to_owned()),
+        // It may be the last node that serves, and a silent one would then delay the raise.
+        Some(seen)
+            if is_older(seen)
+                && (active + 1..=seen.feature_level).contains(&OLDEST_SERVING_LEVEL) =>
+        {
+            Some(format!("runs {}: raise the level before you upgrade it", named(seen)))
+        }
         Some(seen) if is_older(seen) => {
             Some(format!("runs {}: restart it with {}", named(seen), named(newest)))
         }

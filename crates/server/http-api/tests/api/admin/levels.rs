@@ -116,6 +116,8 @@ async fn a_cluster_with_nodes_of_the_previous_release_is_raised_to_their_level()
     api.log.peers_answer.store(true, Ordering::SeqCst);
     *api.log.second_node.lock() = |node| node.feature_level = OLDEST_SERVING_LEVEL;
     assert_eq!(warnings(&api).await, ["feature_level_too_low 1", "upgrade_waits 2"]);
+    let status = api.get("/v1/cluster", &api.admin).await.body.to_string();
+    assert!(status.contains("raise the level before you upgrade it"), "{status}");
     let raised = api.post("/v1/cluster/raise-level", &api.admin, json!({})).await.is(200);
     assert_eq!(raised.body["feature_level"], OLDEST_SERVING_LEVEL);
     assert_eq!(warnings(&api).await, ["upgrade_waits 2"]);
