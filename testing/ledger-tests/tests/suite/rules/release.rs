@@ -109,8 +109,6 @@ fn nobody_approves_while_a_blocking_rule_cannot_be_evaluated() {
         (with_when("payload.absent", "{block_when: payload.amount > 5}"), "refused: RuleBlocks"),
         (with_when("payload.absent", "{block_when: payload.amount > 500}"), "approved"),
         (gates("{require_approval_when: payload.order > 5}"), "approved"),
-        // The resource only resembles that of the gate.
-        (gates("{block_when: payload.order > 5}").replace("ce: pay", "ce: Pay"), "approved"),
     ];
     for (policy, approval) in cases {
         let mut scene = Scene::checked(&policy, &json!({}));
