@@ -47,7 +47,7 @@ use crate::replication::{
 };
 #[cfg(target_os = "linux")]
 use crate::service_manager;
-use crate::take_over::TakeOver;
+use crate::take_over::{TakeOver, once_serving};
 
 /// The name of this module in log lines and filters.
 const LOG_TARGET: &str = "qgate::commands::serve";
@@ -453,18 +453,6 @@ impl Node {
             let _ = task.await;
         }
     }
-}
-
-/// Starts a task that proposes commands, as soon as the feature level lets this node serve.
-fn once_serving(
-    gate: &Arc<Gate>,
-    task: impl Future<Output = ()> + Send + 'static,
-) -> JoinHandle<()> {
-    let gate = gate.clone();
-    tokio::spawn(async move {
-        gate.until_serving().await;
-        task.await;
-    })
 }
 
 /// True if there is data already. A node that may not create a cluster needs some.

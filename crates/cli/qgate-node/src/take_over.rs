@@ -1,4 +1,5 @@
-//! A restored cluster sends nothing to other systems until it takes over.
+//! Holds back a node's tasks: until the feature level lets it serve, and those that send to other
+//! systems also until a restored cluster takes over.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,6 +8,7 @@ use gate::Gate;
 use ledger::query::{self, ClusterMode};
 use replica::Replica;
 use tokio::sync::watch;
+use tokio::task::JoinHandle;
 
 use crate::listeners::told_to;
 
@@ -63,4 +65,16 @@ impl TakeOver {
             self.replica.wait_for_upload().await;
         }
     }
+}
+
+/// Starts a task that proposes commands, as soon as the feature level lets this node serve.
+pub(crate) fn once_serving(
+    gate: &Arc<Gate>,
+    task: impl Future<Output = ()> + Send + 'static,
+) -> JoinHandle<()> {
+    let gate = gate.clone();
+    tokio::spawn(async move {
+        gate.until_serving().await;
+        task.await;
+    })
 }
