@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use client::Request;
 use serde_json::{Value, json};
 use types::levels::{FEATURE_LEVEL, OLDEST_SERVING_LEVEL};
 
@@ -46,10 +47,10 @@ async fn a_held_node_only_freezes_and_backs_up_until_its_level_is_raised() {
     // After the sample's last entry, the node has recorded nothing of its own before the raise.
     let head = fs::read_to_string(sample.home.path().join("trusted.txt")).unwrap();
     let size: u64 = head.lines().nth(1).unwrap().parse().unwrap();
-    let mut found = get(&sample.admin(&[1]), "/v1/audit/entries").await;
-    let entries = found["entries"].as_array_mut().unwrap();
-    entries.retain(|entry| entry["sequence"].as_u64() >= Some(size));
-    let kinds: Vec<_> = entries.iter().rev().take(3).map(|entry| &entry["event_type"]).collect();
+    let later = Request::get(&["v1", "audit", "entries"]).query("after", (size - 1).to_string());
+    let later = sample.admin(&[1]).send(later).await.unwrap().body;
+    let entries = later["entries"].as_array().unwrap().iter().take(3);
+    let kinds: Vec<_> = entries.map(|entry| &entry["event_type"]).collect();
     assert_eq!(kinds, ["frozen", "cluster_change_requested", "feature_level_raised"]);
     sample.verify_audit_log("trusted.txt");
 }
