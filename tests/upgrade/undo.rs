@@ -8,13 +8,17 @@
 use std::fs;
 use std::path::Path;
 
-use client::{Client, Decision, Method, Request};
+use client::{Client, Decision};
 use serde_json::json;
+use tokio::io::copy_bidirectional;
+use tokio::net::{TcpListener, TcpStream};
 
 use crate::sample::{CASES, Sample};
 use crate::support::node::{LOOPBACK, eventually};
 use crate::support::postgres::Postgres;
 
+/// The port in the sample's destinations. A planned undo is blocked if its destination changes.
+const PORT: u16 = 15_433;
 const RESTORED: &str = "1:70 2:70 3:70 4:70 5:70";
 
 #[tokio::test(flavor = "multi_thread")]
@@ -27,12 +31,9 @@ async fn records_and_statements_that_releases_wrote_are_restored() {
     let dump = fs::read_to_string(sample.home.path().join("database.sql")).unwrap();
     database.batch_execute(&dump).await.unwrap();
     sample.configure(1, |text| text + LOOPBACK);
+    let listener = TcpListener::bind(("127.0.0.1", PORT)).await.unwrap();
+    tokio::spawn(forward(listener, server.port));
     let (_node, admin) = sample.serve().await;
-    for (name, document) in sample.expected["destinations"].as_object().unwrap() {
-        let document = document.as_str().unwrap().replace("PORT", &server.port.to_string());
-        let put = Request::new(Method::Put, &["v1", "destinations", name]);
-        admin.send(put.yaml(document.into_bytes())).await.unwrap();
-    }
 
     // At level 16, a statement left no images, so the added row may be the last copy of its rows.
     let all = json!({ "restored": 5 });
@@ -58,6 +59,13 @@ async fn records_and_statements_that_releases_wrote_are_restored() {
         let scores = format!("SELECT string_agg(id || ':' || score, ' ' ORDER BY id) FROM {run}");
         let scores: String = database.query_one(&scores, &[]).await.unwrap().get(0);
         assert_eq!(scores, expected, "{run}");
+    }
+}
+
+async fn forward(listener: TcpListener, port: u16) {
+    while let Ok((mut gate, _)) = listener.accept().await {
+        let mut database = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
+        tokio::spawn(async move { copy_bidirectional(&mut gate, &mut database).await });
     }
 }
 
