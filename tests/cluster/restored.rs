@@ -86,8 +86,9 @@ impl Site {
     /// The audit log as an outsider has it now, checked against the trusted head.
     fn audited(&self, trusted: &str) -> Result<String, Fault> {
         let shown = |name: &str| self.path(name).display().to_string();
-        self.done(&["audit", "keys", "--out", &shown("keys.txt")]);
+        // A node's key may be accepted at any time, so the keys are read after the export.
         self.done(&["audit", "export", "--out", &shown("audit.txt")]);
+        self.done(&["audit", "keys", "--out", &shown("keys.txt")]);
         check(&verify::Files {
             file: self.path("audit.txt"),
             keys: self.path("keys.txt"),
