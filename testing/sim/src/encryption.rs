@@ -48,7 +48,7 @@ pub(crate) async fn rotate(cluster: &Cluster) {
 
 /// Lets a node raise the feature level once all nodes have plain rows to migrate.
 pub(crate) async fn upgrade(gate: Arc<Gate>) {
-    while gate.log().status().members.len() < NODES.len() {
+    while gate.log().status().members.len() < NODES.count() {
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
     gate.run_upgrade().await;
