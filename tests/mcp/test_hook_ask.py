@@ -271,7 +271,7 @@ def other_server() -> Iterator[str]:
 def test_a_call_is_denied_without_an_answer_of_the_hook(kind: Kind, other_server: str) -> None:
     for answer in ["200/", "200/()", "200/(+decision+:+allow+)", "500/(+proceed+:())"]:
         agent = Agent(kind, f"{other_server}/{answer}")
-        assert "another program" in agent.denied(agent.call(LS))
+        assert "not that of `qgate hook`" in agent.denied(agent.call(LS))
     with socket.create_server(("127.0.0.1", 0)) as silent:
         agent = Agent(kind, f"http://127.0.0.1:{silent.getsockname()[1]}/", "--timeout", "1s")
         assert "timed out" in agent.denied(agent.call(LS))
