@@ -19,10 +19,6 @@ use crate::people::caller::{Caller, CommandReply};
 /// The shortest pause between two looks at the members.
 const PAUSE: Duration = Duration::from_millis(100);
 
-const SILENT: &str = "does not answer: start it, or remove it";
-const OTHER_KEY: &str =
-    "has another data key: give every node the cluster's data.key, and restart it";
-
 impl Gate {
     /// Raises the feature level for an admin, who has asked [`Gate::level_to_raise_to`].
     ///
@@ -150,11 +146,19 @@ fn level_too_low(status: &Status, active: u32) -> Option<Warning> {
 
 /// The highest feature level that every member supports, or which member cannot follow a raise.
 fn supported_level(status: &Status) -> Result<u32, String> {
-    members(status).try_fold(FEATURE_LEVEL, |level, (node, seen)| match seen {
-        None => Err(format!("node {node} {SILENT}")),
-        Some(seen) if seen.has_other_data_key => Err(format!("node {node} {OTHER_KEY}")),
-        Some(seen) => Ok(level.min(seen.feature_level)),
+    members(status).try_fold(FEATURE_LEVEL, |level, (node, seen)| {
+        let seen = able_to_follow(seen).map_err(|why| format!("node {node} {why}"))?;
+        Ok(level.min(seen.feature_level))
     })
+}
+
+/// The member's status, or why it could follow no raise, whichever build it runs.
+fn able_to_follow(seen: Option<&PeerStatus>) -> Result<&PeerStatus, &'static str> {
+    let seen = seen.ok_or("does not answer: start it, or remove it")?;
+    if seen.has_other_data_key {
+        return Err("has another data key: give every node the cluster's data.key, and restart it");
+    }
+    Ok(seen)
 }
 
 /// While an upgrade is under way, the members that it waits for, and why.
@@ -169,19 +173,14 @@ fn awaited_nodes(status: &Status, active: u32) -> Vec<(NodeId, String)> {
         let version = seen.version.as_deref().unwrap_or("unknown");
         format!("version {version} (feature level {})", seen.feature_level)
     };
-    let why = |seen: Option<&PeerStatus>| match seen {
-        None => Some(SILENT.to_owned()),
+    let why = |seen| match able_to_follow(seen) {
+        Err(why) => Some(why.to_owned()),
+        Ok(seen) if !is_older(seen) => None,
         // It may be the last node that serves, and a silent one would then delay the raise.
-        Some(seen)
-            if is_older(seen)
-                && (active + 1..=seen.feature_level).contains(&OLDEST_SERVING_LEVEL) =>
-        {
+        Ok(seen) if active < OLDEST_SERVING_LEVEL && seen.feature_level >= OLDEST_SERVING_LEVEL => {
             Some(format!("runs {}: raise the level before you upgrade it", named(seen)))
         }
-        Some(seen) if is_older(seen) => {
-            Some(format!("runs {}: restart it with {}", named(seen), named(newest)))
-        }
-        Some(seen) => seen.has_other_data_key.then(|| OTHER_KEY.to_owned()),
+        Ok(seen) => Some(format!("runs {}: restart it with {}", named(seen), named(newest))),
     };
     members(status).filter_map(|(node, seen)| Some((node, why(seen)?))).collect()
 }
