@@ -216,7 +216,7 @@ def intents_decided_together(node: Node, agent: str, people: dict[str, Any]) -> 
         return node.ask("/v1/intents", {"resource": resource, "payload": {"deal": name}}, agent)
 
     sales = people["sales"]
-    until = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 7 * 86400))
+    until = in_days(7)
     made = {name: submit(name) for name in ["first", "second", "delegated", "example"]}
     made["escalated"] = submit("escalated", "forecasts")
     many = [made["first"], made["second"]]
@@ -257,8 +257,12 @@ def intents_under_rules(node: Node, agent: str) -> dict[str, str]:
     return ids
 
 
+def in_days(days: int) -> str:
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + days * 86400))
+
+
 def approve_like(node: Node, held: Any, key: str, **bounds: Any) -> None:
-    until = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 7 * 86400))
+    until = in_days(7)
     like = {"like": held["intentId"], "digest": held["approval_digest"]}
     node.ask("/v1/standing-approvals", like | {"max_intents": 5, "until": until} | bounds, key)
 
@@ -311,10 +315,7 @@ def intents_in_job(node: Node, agent: str, people: dict[str, Any]) -> dict[str, 
     body = {"resource": "purchases", "run": "purchases", "payload": {"amount": 500}}
     held = node.ask("/v1/intents", body, agent, **{"Gate-Run-Start": str(start)})
     assert held["phase"] == "held", held
-    starts_at, until = (
-        time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + days * 86400))
-        for days in [1, 7]
-    )
+    starts_at, until = in_days(1), in_days(7)
     terms = {"to": people["deputy"]["agentId"], "resources": ["purchases"], "until": until}
     node.ask("/v1/delegations", terms | {"starts_at": starts_at}, people["leads"]["apiKey"])
     return {"held_in_job": held["intentId"]}

@@ -9,6 +9,12 @@ use crate::support::TestApi;
 /// From this level on, an intent is indexed by its run, subjects and record ids.
 const LABELS_LEVEL: u32 = 16;
 
+/// Changes the stored level, without a command and without telling the node.
+pub(crate) fn set_level(api: &TestApi, level: u32) {
+    let row = types::codec::encode(&level);
+    api.log.state.lock().0.0.insert(table::meta(Meta::FeatureLevel), row);
+}
+
 /// Runs requests, whose commands the ledger applies as it did at this level. Submits lose
 /// what the gate did not send then, and the node never sees the earlier level.
 pub(crate) async fn applied_at<T>(
@@ -16,10 +22,6 @@ pub(crate) async fn applied_at<T>(
     level: u32,
     requests: impl Future<Output = T>,
 ) -> T {
-    let set_level = |level: u32| {
-        let row = types::codec::encode(&level);
-        api.log.state.lock().0.0.insert(table::meta(Meta::FeatureLevel), row);
-    };
     let (current, mut requests) = (api.gate.feature_level().unwrap(), Box::pin(requests));
     api.log.keep_waiting();
     loop {
@@ -33,9 +35,9 @@ pub(crate) async fn applied_at<T>(
                 submit.labels.take_if(|_| level < LABELS_LEVEL);
             }
         });
-        set_level(level);
+        set_level(api, level);
         api.log.let_go(api.log.waiting());
-        set_level(current);
+        set_level(api, current);
         tokio::task::yield_now().await;
     }
 }

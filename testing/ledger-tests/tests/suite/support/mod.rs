@@ -25,10 +25,8 @@ use ledger::forms::{BatchHeader, Command, Envelope, Refusal, Reply, encode_batch
 use ledger::query::{self, Direction, MapState, Read};
 use ledger::session::Session;
 use payloads::{Payload, Subject};
-use policy::Finding;
 use policy_compiler::Engine;
 use serde_json::Value;
-use types::Feature;
 use types::codec::encode;
 use types::*;
 
@@ -312,17 +310,6 @@ impl Node {
                 .push(LookupAnswer { request, result: result.unwrap_or(LookupResult::NotFound) });
         };
         facts.destinations_version = version;
-        // Older nodes did not explain the count, and the golden logs have their facts.
-        facts.counted = None;
-        if !query::has_feature(&self.state, Feature::ReleaseChecks).unwrap() {
-            facts.evidence.iter_mut().for_each(|evidence| evidence.bindings.clear());
-        }
-        // In the facts of older nodes, judgement describes what exceeds a limit.
-        for finding in facts.findings.iter_mut().flat_map(|scope| &mut scope.findings) {
-            if matches!(finding, Finding::Failed(message) if message.starts_with("Record count ")) {
-                *finding = Finding::Silent;
-            }
-        }
         let path = serving.and_then(|found| found.order_by.as_deref());
         facts.order_key =
             path.map(|path| Digest::of(payload.key_at(path).unwrap_or_default().as_bytes()));

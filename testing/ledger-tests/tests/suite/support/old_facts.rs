@@ -10,6 +10,16 @@ const UUID_KEYS_LEVEL: u32 = 16;
 
 pub(super) fn at_level(mut facts: Facts, state: &MapState) -> Facts {
     let level = query::feature_level(state).unwrap();
+    // The golden logs have no explanation of the count, and judgement describes what exceeds it.
+    facts.counted = None;
+    for finding in facts.findings.iter_mut().flat_map(|scope| &mut scope.findings) {
+        if matches!(finding, Finding::Failed(message) if message.starts_with("Record count ")) {
+            *finding = Finding::Silent;
+        }
+    }
+    if !Feature::ReleaseChecks.is_on_at(level) {
+        facts.evidence.iter_mut().for_each(|evidence| evidence.bindings.clear());
+    }
     if !Feature::PresentRules.is_on_at(level) {
         facts.has_present_rules = false;
         facts.evidence.iter_mut().for_each(|evidence| evidence.pins.clear());

@@ -8,12 +8,11 @@ use axum::http::Request;
 use cluster_keys::seal::DataKey;
 use cluster_log::PeerStatus;
 use gate::{Gate, GateError, RecoveryError, Settings, Target};
-use ledger::forms::table::{self, Meta};
 use serde_json::{Value, json};
-use types::codec::encode;
 use types::levels::{FEATURE_LEVEL, OLDEST_SERVING_LEVEL};
 use types::{Feature, LogTime, NamespaceId, NodeId};
 
+use crate::old_rows::set_level;
 use crate::support::{BASIC, TestApi, basic, bearer};
 
 const TOO_LOW: u32 = OLDEST_SERVING_LEVEL - 1;
@@ -149,7 +148,7 @@ async fn below_the_minimum_level_a_freeze_ends_the_claims_of_an_earlier_leader()
     api.put("/v1/destinations", &api.admin, destinations).await.is(200);
     let (epoch, id) = (api.gate.take_over().await.unwrap(), api.submit(basic(1)).await);
     api.gate.claim(epoch, NamespaceId::DEFAULT, id.parse().unwrap()).await.unwrap();
-    api.log.state.lock().0.0.insert(table::meta(Meta::FeatureLevel), encode(&TOO_LOW));
+    set_level(&api, TOO_LOW);
 
     let upgraded = Gate::new(api.log.clone(), NodeId(1), api.gate.settings().clone());
     tokio::spawn(upgraded.run_upgrade());
