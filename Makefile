@@ -52,7 +52,7 @@ CLUSTER_TESTS := group(alone) | group(load) | group(three-nodes)
 # The tests that would make the suites miss their deadlines.
 COMPUTING_TESTS := group(computing)
 CLUSTER_CONTRACT := test_membership
-# LONG=1 adds repetitions, long fault runs and the other agent frameworks.
+# LONG=1 adds repetitions, killed nodes and the other agent frameworks.
 LONG ?= $(QGATE_LONG)
 override LONG := $(filter-out 0,$(LONG))
 export QGATE_LONG := $(LONG)
@@ -60,7 +60,7 @@ RUST_TESTS = $(NEXTEST) $(if $(LONG),--profile long) $(NEXTEST_FLAGS)
 SUBMAKE_FLAGS := --no-print-directory --keep-going
 
 .PHONY: test test-rust test-crashes test-contract build-tests beside-suites light-tests $(SUITES)
-test: tools-test build build-tests ## test every feature once; LONG=1 adds repetitions, long fault runs and all agent frameworks
+test: tools-test build build-tests ## test every feature once; LONG=1 adds repetitions, killed nodes and all agent frameworks
 	@$(STAGE) computing-tests $(RUST_TESTS) --filterset '$(COMPUTING_TESTS)'
 	@$(if $(LONG),$(MAKE) $(SUBMAKE_FLAGS) test-crashes)
 	@echo 'the SDK, MCP and browser suites run beside the Rust tests; each prints its output when it ends'
@@ -107,9 +107,10 @@ checks = $(MAKE) --no-print-directory --jobs=1 $(addprefix --assume-old=,$^) $(1
 	sed --unbuffered 's/^/$(@:release-%=%): /'; exit $${PIPESTATUS[0]}
 
 .PHONY: test-release release-tools $(RELEASE_CHECKS)
-test-release: release-tools build ## run the slow checks (as root): the three groups below, and then `simulate`
+test-release: release-tools build ## run the slow checks (as root): the three groups below, clusters under load, and `simulate`
 	@$(MAKE) $(SUBMAKE_FLAGS) --jobs $(addprefix --assume-old=,$^) $(RELEASE_CHECKS)
-	@# This runs for a fixed time, so it gets the whole machine.
+	@# These have deadlines or run for a fixed time, so they get the whole machine.
+	@$(STAGE) long-runs $(NEXTEST) --profile release --test cluster --test interface
 	@$(MAKE) --no-print-directory --assume-old=simulator simulate
 	@echo 'all release checks passed'
 
