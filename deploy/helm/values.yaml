@@ -78,8 +78,8 @@ certManager:
     # The id of the cluster, from `openssl rand -hex 16`. It can never change.
     clusterId: ""
 
-# The policies to apply after each install, upgrade and rollback. They replace all active policies
-# of the admin key's namespace. If you set neither value, the active policies stay as they are.
+# The policies to apply after each install, upgrade and rollback, in the admin key's namespace.
+# If you set neither value, the active policies stay as they are.
 policies:
   # The text of each policy file, by its name without the extension.
   files: {}
@@ -93,9 +93,11 @@ destinations: {files: {}, configMapName: ""}
 channels: {files: {}, configMapName: ""}
 sinks: {files: {}, configMapName: ""}
 
-# With any of those four, whether to delete what has no file, as `qgate apply --prune` does.
-# Without it, an upgrade fails if it would remove a policy.
+# Whether to delete what has no file. Without it, an upgrade fails if it would remove a policy.
 prune: false
+
+# Whether policies may forget dedup windows or budgets, or shorten retention. Set it for one upgrade.
+allowForgetting: false
 
 # The secrets that destinations, channels and sinks refer to as ${secret:NAME}. For example:
 #   crm_key: {secretName: crm, key: token, hosts: ["*.crm.example"], namespaces: [default]}

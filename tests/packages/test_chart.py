@@ -139,6 +139,16 @@ def test_subfolders_form_one_folder(everything: list[Manifest]) -> None:
     assert "*" not in "".join(data)
 
 
+def test_policies_alone_are_removed_or_forgotten_only_if_confirmed() -> None:
+    def command(**confirmed: bool) -> str:
+        manifests = render({"policies": {"files": {"crm": TEXT}}} | confirmed)
+        pod = find(manifests, "Job", "gate-policies")["spec"]["template"]["spec"]
+        return pod["containers"][0]["command"][-1]
+
+    assert command().endswith("/folder/policies")
+    assert command(prune=True, allowForgetting=True).endswith(" --prune --allow-forgetting")
+
+
 def test_settings_reach_the_configuration(everything: list[Manifest]) -> None:
     files = find(everything, "ConfigMap", "gate")["data"]
     assert files["node-ids"] == "6 2 3 4 20270101"

@@ -28,8 +28,12 @@ data:
 {{- $apply := "qgate apply /etc/quorum-gate/folder --allow-missing-members" }}
 {{- if eq (len $subfolders) 1 }}
 {{- $apply = "qgate policy apply /etc/quorum-gate/folder/policies" }}
-{{- else if $.Values.prune }}
+{{- end }}
+{{- if $.Values.prune }}
 {{- $apply = print $apply " --prune" }}
+{{- end }}
+{{- if $.Values.allowForgetting }}
+{{- $apply = print $apply " --allow-forgetting" }}
 {{- end }}
 {{- $script := list
     $wait

@@ -8,7 +8,7 @@ use std::{fs, thread};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use super::{OF_GROUP, Site};
+use super::{OF_GROUP, Site, assert_mentions};
 use crate::support::{DEADLINE, Process, log_file};
 
 const WORKER: &str = "kind: worker\n";
@@ -42,11 +42,6 @@ fn with_everything() -> (Site, TcpListener) {
     site.write("policies/notes.yaml", OF_GROUP);
     site.write("policies/refunds.yaml", LOOKUP);
     (site, server)
-}
-
-#[track_caller]
-fn assert_mentions(said: &str, expected: &[&str]) {
-    expected.iter().for_each(|text| assert!(said.contains(text), "no {text:?} in:\n{said}"));
 }
 
 #[test]

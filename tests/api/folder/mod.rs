@@ -4,6 +4,7 @@ mod apply;
 mod dev;
 mod guide;
 mod init;
+mod losses;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -111,6 +112,11 @@ fn shell(directory: &Path, script: &str) -> Command {
     command.env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()));
     command.current_dir(directory).args(["-ec", script]);
     command
+}
+
+#[track_caller]
+fn assert_mentions(said: &str, expected: &[&str]) {
+    expected.iter().for_each(|text| assert!(said.contains(text), "no {text:?} in:\n{said}"));
 }
 
 #[track_caller]

@@ -42,4 +42,7 @@ pub struct ConfigurationCheck {
     pub problems: Vec<Diagnostic>,
     /// Probable mistakes in the policies that would not stop them from being applied.
     pub warnings: Vec<Diagnostic>,
+    /// What the gate would forget: the histories of rules, and data beyond a shorter retention.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub losses: Vec<String>,
 }

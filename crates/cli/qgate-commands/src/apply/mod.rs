@@ -42,6 +42,9 @@ pub(crate) struct ApplyArgs {
     /// Delete what has no file in its subfolder. Nothing is deleted for a missing subfolder
     #[arg(long)]
     prune: bool,
+    /// Accept edits that forget dedup windows, budgets or other counts, or that shorten retention
+    #[arg(long)]
+    allow_forgetting: bool,
     /// Leave members who do not exist yet out of their groups, and accept rules that the groups
     /// then cannot meet. Such rules hold their intents until you apply the folder again
     #[arg(long)]
@@ -55,6 +58,8 @@ pub struct ApplyOptions {
     pub dry_run: bool,
     /// Whether to delete what has no file in its subfolder.
     pub prune: bool,
+    /// Whether the policies may forget histories, or shorten retention.
+    pub allow_forgetting: bool,
     /// Whether a member who does not exist is a warning instead of a problem.
     pub allow_missing_members: bool,
     /// The names of people who join each group that has missing members, or members by claim.
@@ -63,8 +68,14 @@ pub struct ApplyOptions {
 
 /// Runs `qgate apply`.
 pub(crate) async fn run(global: &Global, args: ApplyArgs) -> Outcome {
-    let ApplyArgs { directory, dry_run, prune, allow_missing_members } = args;
-    let options = ApplyOptions { dry_run, prune, allow_missing_members, stand_ins: Vec::new() };
+    let ApplyArgs { directory, dry_run, prune, allow_forgetting, allow_missing_members } = args;
+    let options = ApplyOptions {
+        dry_run,
+        prune,
+        allow_forgetting,
+        allow_missing_members,
+        stand_ins: Vec::new(),
+    };
     let folder = Folder::read(&directory)?;
     let (client, mut stop) = (global.client()?, StopSignals::new()?);
     let mut report = Report::new(global.output(), dry_run);

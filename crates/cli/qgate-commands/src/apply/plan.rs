@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use client::{Client, Method, Request};
 use qgate_terminal::failure::Failure;
 use qgate_terminal::names::list_agents;
-use qgate_terminal::shell;
 use serde_json::{Map, Value, json};
 use types::limits::{GROUPS_MAX, SETTINGS_MAX, SINKS_MAX};
 
@@ -17,6 +16,7 @@ use super::folder::Folder;
 use super::group_file::{Group, GroupReader};
 use super::report::{Action, Change, Item, Kind, Report};
 use crate::policy::history::{Files, files, unified};
+use crate::policy::losses::Confirmed;
 use crate::policy::sources::problem_at_top;
 
 /// The requests that bring the gate to the folder's state.
@@ -77,10 +77,11 @@ pub(super) async fn plan(
         policies: policies.clone(),
         allow_missing_members: Some(options.allow_missing_members || has_broken_groups),
     };
-    if let Some(policies) = policies {
-        planner.plan_policies(policies).await?;
-    }
-    planner.check(&request).await?;
+    let active = match policies {
+        Some(policies) => planner.plan_policies(policies).await?,
+        None => Vec::new(),
+    };
+    planner.check(&request, &active).await?;
     let Planner { mut plan, deletions, .. } = planner;
     plan.steps.extend(deletions.into_iter().rev());
     Ok(plan)
@@ -193,7 +194,11 @@ impl Planner<'_> {
         }
     }
 
-    async fn plan_policies(&mut self, policies: Map<String, Value>) -> Result<(), Failure> {
+    /// Returns the ids of the active policies.
+    async fn plan_policies(
+        &mut self,
+        policies: Map<String, Value>,
+    ) -> Result<Vec<String>, Failure> {
         let kind = Kind::Policy;
         let list: api::PolicyList = self.client.get(&["v1", "policies"]).await?.read()?;
         self.plan.versions.insert(kind, list.version);
@@ -204,16 +209,6 @@ impl Planner<'_> {
             files(self.client, list.version).await?.into_iter().map(by_id).collect();
         let text = |yaml: &Value| yaml.as_str().unwrap_or_default().to_owned();
         let wanted: Texts = policies.iter().map(|(id, yaml)| (id.clone(), text(yaml))).collect();
-        for id in active.keys().filter(|id| !self.options.prune && !wanted.contains_key(*id)) {
-            let path = self.folder.directory.join("policies").join(format!("{id}.yaml"));
-            let message = format!(
-                "this file is missing, but its policy is in force; keep the policy with `qgate \
-                 policy show {} > {}`, or use --prune if you have renamed or deleted it",
-                shell::operand(id),
-                shell::path(&path)
-            );
-            self.report.problems.push(problem_at_top(&path, message));
-        }
         let changes = self.compare(kind, &active, &wanted);
         if !changes.is_empty() {
             let allow_missing_members = self.options.allow_missing_members.then_some(true);
@@ -221,7 +216,7 @@ impl Planner<'_> {
             let request = Request::put(&["v1", "policies"], &body);
             self.plan.steps.push(Step { kind, request, changes });
         }
-        Ok(())
+        Ok(list.policies)
     }
 
     /// Returns the changes from one state to the other, and adds them to the diff.
@@ -241,10 +236,19 @@ impl Planner<'_> {
             .collect()
     }
 
-    async fn check(&mut self, request: &api::ConfigurationCheckRequest) -> Result<(), Failure> {
+    async fn check(
+        &mut self,
+        request: &api::ConfigurationCheckRequest,
+        active: &[String],
+    ) -> Result<(), Failure> {
         let answer = self.client.post(&["v1", "configuration", "check"], request).await?;
-        let api::ConfigurationCheck { problems, warnings } = answer.read()?;
-        let folder = self.folder;
+        let api::ConfigurationCheck { problems, mut warnings, losses } = answer.read()?;
+        let (folder, &ApplyOptions { prune, allow_forgetting, .. }) = (self.folder, self.options);
+        if let Some(sources) = &folder.policies {
+            let confirmed = Confirmed { prune, allow_forgetting };
+            self.report.problems.extend(confirmed.problems(sources, active, &losses));
+        }
+        warnings.retain(|warning| allow_forgetting || !losses.contains(&warning.message));
         self.report.problems.extend(problems.into_iter().map(|found| folder.placed(found)));
         self.report.warnings.extend(warnings.into_iter().map(|found| folder.placed(found)));
         Ok(())

@@ -1,8 +1,7 @@
 //! `qgate policy apply --dry-run`: the difference from the active policies, and a short backtest.
 //!
-//! Promise: it changes nothing, and it fails if the cluster would refuse the same policies.
+//! Promise: it changes nothing, and it fails if the command would fail without `--dry-run`.
 
-use client::Request;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 use policy_compiler::Compiled;
@@ -13,7 +12,7 @@ use serde::Serialize;
 use serde_json::Value;
 use types::limits::BACKTEST_LAST_MAX;
 
-use super::{backtest, changes, warn};
+use super::{ApplyArgs, backtest, changes, warn};
 use crate::policy::history::{Files, files, unified};
 use crate::policy::sources::Sources;
 
@@ -31,16 +30,11 @@ struct DryRun<'a> {
 /// Shows what applying these policies would do.
 pub(super) async fn run(
     global: &Global,
+    args: &ApplyArgs,
     (sources, compiled): (&Sources, &Compiled),
-    if_version: Option<u64>,
+    active: &api::PolicyList,
 ) -> Outcome {
-    let (client, output) = (global.client()?, global.output());
-    let active = client.fetch::<api::PolicyList>(Request::get(&["v1", "policies"])).await?;
-    let version = active.data.version;
-    if let Some(expected) = if_version.filter(|expected| *expected != version) {
-        let what = format!("the active policies are at version {version}, not {expected}");
-        return Err(Failure::refused(what).next(format!("see `qgate policy diff --to {version}`")));
-    }
+    let (client, output, version) = (global.client()?, global.output(), active.version);
     let policies = sources.documents()?;
     let text = |yaml: &Value| yaml.as_str().unwrap_or_default().to_owned();
     let new: Files = policies.iter().map(|(id, yaml)| (format!("{id}.yaml"), text(yaml))).collect();
@@ -67,6 +61,7 @@ pub(super) async fn run(
     if !result.data.problems.is_empty() {
         return Err(Failure::refused("the cluster would refuse these policies"));
     }
+    args.check_losses(sources, &active.policies, &result.data.losses)?;
     output.remark(&format!(
         "nothing was applied; to apply exactly this change, replace --dry-run with --if-version \
          {version}"

@@ -9,6 +9,7 @@ mod dry_run;
 pub(crate) mod history;
 mod init;
 mod lint;
+pub(crate) mod losses;
 mod simulate;
 pub(crate) mod sources;
 mod testing;
@@ -24,6 +25,7 @@ use yaml_reader::Problem;
 
 use crate::policy::init::InitArgs;
 use crate::policy::lint::LintArgs;
+use crate::policy::losses::Confirmed;
 use crate::policy::simulate::SimulateArgs;
 use crate::policy::sources::{Sources, shown};
 use crate::policy::testing::TestArgs;
@@ -79,6 +81,24 @@ pub(crate) struct ApplyArgs {
     /// stop, and what it would have changed for the last 10,000 intents of the past week
     #[arg(long)]
     dry_run: bool,
+    /// Remove the active policies that have no file in the directory
+    #[arg(long)]
+    prune: bool,
+    /// Accept edits that forget dedup windows, budgets or other counts, or that shorten retention
+    #[arg(long)]
+    allow_forgetting: bool,
+}
+
+impl ApplyArgs {
+    /// Refuses what the options do not confirm.
+    fn check_losses(&self, sources: &Sources, active: &[String], losses: &[String]) -> Outcome {
+        let confirmed = Confirmed { prune: self.prune, allow_forgetting: self.allow_forgetting };
+        let problems = confirmed.problems(sources, active, losses);
+        if problems.is_empty() {
+            return Ok(Exit::Done);
+        }
+        Err(refusal(sources, &problems).next("correct the lines above, then apply it again"))
+    }
 }
 
 /// Show one policy document as it was applied.
@@ -113,11 +133,17 @@ pub(crate) async fn run(global: &Global, command: PolicyCommand) -> Outcome {
 /// A failure with every problem already printed on stderr.
 pub fn checked(sources: &Sources) -> Result<policy_compiler::Compiled, Failure> {
     sources.compile().map_err(|problems| {
-        problems.iter().for_each(|problem| note(&shown(problem)));
         let place = shell::path(&sources.directory);
-        Failure::refused(format!("{} problem(s) in {place}; nothing was applied", problems.len()))
+        refusal(sources, &problems)
             .next(format!("correct the lines above, then run `qgate policy lint {place}`"))
     })
+}
+
+/// Prints the problems, and returns the failure that counts them.
+fn refusal(sources: &Sources, problems: &[Problem]) -> Failure {
+    problems.iter().for_each(|problem| note(&shown(problem)));
+    let place = shell::path(&sources.directory);
+    Failure::refused(format!("{} problem(s) in {place}; nothing was applied", problems.len()))
 }
 
 /// Applies a set that was checked, and shows the warnings that come with the answer, unless they
@@ -154,11 +180,23 @@ async fn apply(global: &Global, args: &ApplyArgs) -> Outcome {
     let sources = Sources::of_directory(&args.policies.directory)?;
     let compiled = checked(&sources)?;
     compiled.warnings.iter().for_each(|warning| note(&format!("warning: {}", shown(warning))));
-    if args.dry_run {
-        return dry_run::run(global, (&sources, &compiled), args.if_version).await;
+    let client = global.client()?;
+    let active: api::PolicyList = client.get(&["v1", "policies"]).await?.read()?;
+    let version = active.version;
+    if let Some(expected) = args.if_version.filter(|expected| *expected != version) {
+        let what = format!("the active policies are at version {version}, not {expected}");
+        return Err(Failure::refused(what).next(format!("see `qgate policy diff --to {version}`")));
     }
-    let answer =
-        apply_set(&global.client()?, &sources, &compiled.warnings, args.if_version).await?;
+    if args.dry_run {
+        return dry_run::run(global, args, (&sources, &compiled), &active).await;
+    }
+    let policies = Some(sources.documents()?);
+    let request = api::ConfigurationCheckRequest { policies, ..Default::default() };
+    let check: api::ConfigurationCheck =
+        client.post(&["v1", "configuration", "check"], &request).await?.read()?;
+    args.check_losses(&sources, &active.policies, &check.losses)?;
+    // The gate refuses the change if somebody else has made one since the check.
+    let answer = apply_set(&client, &sources, &compiled.warnings, Some(version)).await?;
     global.output().answer(&answer, APPLIED);
     if !sources.tests.is_empty() {
         let (count, command) = (sources.tests.len(), sources.test_command());

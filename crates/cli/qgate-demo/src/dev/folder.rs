@@ -21,6 +21,7 @@ pub(crate) async fn apply(dir: &DevDir, admin: &Client, folder: &Folder) -> Resu
     let options = ApplyOptions {
         dry_run: false,
         prune: true,
+        allow_forgetting: true,
         allow_missing_members: true,
         stand_ins: REVIEWERS.map(str::to_owned).to_vec(),
     };

@@ -67,6 +67,9 @@ pub struct Backtest {
     pub problems: Vec<Diagnostic>,
     /// Problems in the documents that would not stop them from being applied.
     pub warnings: Vec<Diagnostic>,
+    /// What the gate would forget: the histories of rules, and data beyond a shorter retention.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub losses: Vec<String>,
     /// The gates, fields and look-ups of the documents that matched nothing in the period.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmatched: Vec<Diagnostic>,

@@ -43,7 +43,8 @@ pub struct ConfigurationChanges {
 }
 
 impl Gate {
-    /// Finds every problem of the changes. Each file has the form `destinations/crm.yaml`.
+    /// Finds every problem of the changes, and their [losses](Gate::losses). Each file has the
+    /// form `destinations/crm.yaml`.
     ///
     /// # Errors
     /// [`GateError`] if the ledger cannot be read.
@@ -51,8 +52,8 @@ impl Gate {
         &self,
         namespace: NamespaceId,
         changes: &ConfigurationChanges,
-    ) -> Result<Findings, GateError> {
-        let mut problems = Vec::new();
+    ) -> Result<(Findings, Vec<String>), GateError> {
+        let (mut problems, mut losses) = (Vec::new(), Vec::new());
         let destinations: Vec<Destination> =
             self.set_after(namespace, "destinations", &changes.destinations, &mut problems).await?;
         let channels =
@@ -64,6 +65,7 @@ impl Gate {
         if let Some(files) = changes.policies.clone() {
             match self.pool().large(move || policy_compiler::compile(&files)).await? {
                 Ok(compiled) => {
+                    losses = self.losses(namespace, &compiled.set)?;
                     warnings = lost_destinations(&compiled.set, changes, &destinations);
                     policies = self.check_policies(namespace, changes, &compiled).await?;
                     policies.problems.extend(failing_lookups(
@@ -77,7 +79,7 @@ impl Gate {
         }
         problems.extend(below("policies", policies.problems));
         warnings.extend(below("policies", policies.warnings));
-        Ok(Findings { problems, warnings })
+        Ok((Findings { problems, warnings }, losses))
     }
 
     /// The documents of one kind after the changes, without those that cannot be parsed.

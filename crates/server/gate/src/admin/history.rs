@@ -34,14 +34,23 @@ enum Identity {
     Rate { scope: Digest },
 }
 
-/// What replacing `before` with `after` forgets, and which limits start empty.
-pub(super) fn warnings(before: &PolicySet, after: &PolicySet) -> Vec<Problem> {
-    let (mut added, mut lost, mut warnings) = (histories(after), Vec::new(), Vec::new());
+/// What a change of policies does to the histories.
+#[derive(Default)]
+pub(super) struct Edits {
+    /// The histories that are lost, in whole or in part.
+    pub(super) forgotten: Vec<Problem>,
+    /// The limits that start empty, or that keep totals in another unit.
+    pub(super) others: Vec<Problem>,
+}
+
+/// The edits that replacing `before` with `after` makes.
+pub(super) fn edits(before: &PolicySet, after: &PolicySet) -> Edits {
+    let (mut added, mut lost, mut edits) = (histories(after), Vec::new(), Edits::default());
     for (identity, old) in histories(before) {
         match added.remove(&identity) {
             Some(new) => {
-                let found = [narrowed(&old, &new), other_keys(&old, &new), other_unit(&old, &new)];
-                warnings.extend(found.into_iter().flatten());
+                edits.forgotten.extend(narrowed(&old, &new).or_else(|| other_keys(&old, &new)));
+                edits.others.extend(other_unit(&old, &new));
             }
             None => lost.push(old),
         }
@@ -50,11 +59,10 @@ pub(super) fn warnings(before: &PolicySet, after: &PolicySet) -> Vec<Problem> {
     for old in lost.iter().take(POLICY_PROBLEMS_MAX) {
         let successor = added.iter().position(|new| old.is_edited_to(new));
         let successor = successor.or_else(|| added.iter().position(|new| old.is_moved_to(new)));
-        warnings.push(forgotten(old, successor.map(|at| added.remove(at)).as_ref()));
+        edits.forgotten.push(forgotten(old, successor.map(|at| added.remove(at)).as_ref()));
     }
-    warnings.extend(added.iter().filter_map(starts_empty));
-    warnings.sort_by(|one, other| (&one.file, one.line).cmp(&(&other.file, other.line)));
-    warnings
+    edits.others.extend(added.iter().filter_map(starts_empty));
+    edits
 }
 
 fn histories(set: &PolicySet) -> BTreeMap<Identity, History<'_>> {

@@ -36,10 +36,30 @@ impl Gate {
         let mut warnings = Vec::new();
         // Nobody expects the first policies of a namespace to know of earlier intents.
         if in_force.engine.version() > 0 {
-            warnings.extend(history::warnings(before, set));
+            let history::Edits { forgotten, others } = history::edits(before, set);
+            warnings.extend(forgotten.into_iter().chain(others));
+            warnings.sort_by(|one, other| (&one.file, one.line).cmp(&(&other.file, other.line)));
             warnings.extend(restrictions::warnings(before, set));
         }
         Ok(warnings)
+    }
+
+    /// What the gate would forget if this set replaced the one in force.
+    ///
+    /// # Errors
+    /// [`GateError`] if the ledger cannot be read.
+    pub fn losses(
+        &self,
+        namespace: NamespaceId,
+        set: &PolicySet,
+    ) -> Result<Vec<String>, GateError> {
+        let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;
+        if in_force.engine.version() == 0 {
+            return Ok(Vec::new());
+        }
+        let before = in_force.engine.set();
+        let forgotten = history::edits(before, set).forgotten.into_iter();
+        Ok(forgotten.map(|one| one.message).chain(shorter_retention(before, set)).collect())
     }
 
     /// The warnings about the look-ups in force after a change of one destination, or of all.
@@ -57,6 +77,19 @@ impl Gate {
         });
         Ok(warnings.collect())
     }
+}
+
+fn shorter_retention(before: &PolicySet, after: &PolicySet) -> Option<String> {
+    let days = after.retain_payload_days?;
+    let kept = match before.retain_payload_days {
+        Some(kept) if kept <= days => return None,
+        Some(kept) => format!("for {kept} days"),
+        None => "for ever".to_owned(),
+    };
+    Some(format!(
+        "`retain_payload_days: {days}` erases the payloads and old values of older intents, so \
+         their writes can never be undone; they are now kept {kept}"
+    ))
 }
 
 /// The warning for a look-up of the set whose destination is missing, or cannot answer it.

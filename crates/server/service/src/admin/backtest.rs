@@ -71,10 +71,11 @@ async fn run(
     let problems =
         app.gate.review_policies(call.namespace(), &mut compiled, MissingMembers::Refuse).await?;
     let (problems, warnings) = (places(&problems), places(&compiled.warnings));
+    let losses = app.gate.losses(call.namespace(), &compiled.set)?;
 
     let progress = Arc::new(Mutex::new(api::BacktestProgress::default()));
     let work = replay(call, compiled.set, period, progress.clone());
-    let work = work.map_ok(|result| api::Backtest { problems, warnings, ..result }).boxed();
+    let work = work.map_ok(|result| api::Backtest { problems, warnings, losses, ..result }).boxed();
     let pages = stream::unfold(Some(work), move |work| {
         let (app, progress, request_id) = (app.clone(), progress.clone(), request_id.clone());
         async move {
@@ -180,6 +181,7 @@ fn view(app: &App, period: Period, report: Report) -> api::Backtest {
         changes,
         problems: Vec::new(),
         warnings: Vec::new(),
+        losses: Vec::new(),
         unmatched: places(&unmatched),
         live_since: None,
         waiting: None,

@@ -42,9 +42,9 @@ async fn check(call: Authed, Json(body, _): Json<Request>) -> Answered<api::Conf
         missing_members: missing_members(&mut fields, field!(Request, allow_missing_members))?,
     };
     fields.nothing_else(&[])?;
-    let found = call.app.gate.check_configuration(call.namespace(), &changes).await?;
+    let (found, losses) = call.app.gate.check_configuration(call.namespace(), &changes).await?;
     let (problems, warnings) = (places(&found.problems), places(&found.warnings));
-    Ok(Answer::ok(&api::ConfigurationCheck { problems, warnings }))
+    Ok(Answer::ok(&api::ConfigurationCheck { problems, warnings, losses }))
 }
 
 fn groups(fields: &mut Fields) -> Result<BTreeMap<String, Option<GroupRow>>, Problem> {

@@ -1,0 +1,43 @@
+//! What `qgate policy apply` and `qgate apply` refuse unless it is confirmed.
+//!
+//! Promise: neither removes a policy, or lets the gate forget anything, without its option.
+
+use qgate_terminal::shell;
+use yaml_reader::Problem;
+
+use crate::policy::sources::{Sources, problem_at_top};
+
+/// What the user has confirmed.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Confirmed {
+    pub(crate) prune: bool,
+    pub(crate) allow_forgetting: bool,
+}
+
+impl Confirmed {
+    /// One problem for each policy of `active` that has no file, and for each loss that the gate
+    /// has found, unless they are confirmed.
+    pub(crate) fn problems(
+        self,
+        sources: &Sources,
+        active: &[String],
+        losses: &[String],
+    ) -> Vec<Problem> {
+        let missing = active.iter().filter(|id| !self.prune && sources.path_of_id(id).is_none());
+        let missing = missing.map(|id| {
+            let path = sources.directory.join(format!("{id}.yaml"));
+            let message = format!(
+                "this file is missing, but its policy is in force; keep the policy with `qgate \
+                 policy show {} > {}`, or use --prune if you have renamed or deleted it",
+                shell::operand(id),
+                shell::path(&path)
+            );
+            problem_at_top(&path, message)
+        });
+        let losses = losses.iter().filter(|_| !self.allow_forgetting).map(|loss| {
+            let message = format!("{loss}; to accept this, use --allow-forgetting");
+            problem_at_top(&sources.directory, message)
+        });
+        missing.chain(losses).collect()
+    }
+}
