@@ -221,6 +221,7 @@ def test_runs(gate: Gate) -> None:
     gate.post(path, {"action": "succeed", "start": second, "job": True}, by="agent")
     gate.get(path, by="agent")
     gate.get(path, by="admin", status=404)
+    gate.get("/v1/call-keys/unused", by="agent")
 
 
 def test_executions(gate: Gate) -> None:

@@ -431,3 +431,10 @@ pub struct BatchLine {
     #[serde(flatten)]
     pub problem: Option<Problem>,
 }
+
+/// What the gate knows of a `Gate-Call-Key`.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]
+pub struct CallKey {
+    /// Whether a submit of this agent has used the key, and the key has not expired.
+    pub taken: bool,
+}

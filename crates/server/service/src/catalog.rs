@@ -16,6 +16,7 @@ const SECTIONS: &[(&str, &[Module])] = &[
         "Intents",
         &[
             intents::submit::operations,
+            intents::call_keys::operations,
             intents::batch::operations,
             intents::listing::operations,
             selection::totals::operations,

@@ -71,6 +71,7 @@ fn in_path(name: &str) -> Meaning {
         "revision" => return (u32::schema(), "The number of the revision, counted from 1."),
         "id" => "The id of the item.",
         "name" => "The name of the item.",
+        "key" => "The value of the header `Gate-Call-Key`.",
         "namespace" => "The name of the namespace.",
         "file" => "The name of a file or a folder.",
         "token" => "The approval link's token, or `-` if you send it as the bearer token.",

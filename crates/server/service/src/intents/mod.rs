@@ -2,6 +2,7 @@
 
 pub(crate) mod batch;
 pub(crate) mod budgets;
+pub(crate) mod call_keys;
 pub(crate) mod changes;
 mod decided_by;
 pub(crate) mod decision;

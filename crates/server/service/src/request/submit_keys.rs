@@ -73,9 +73,7 @@ impl KeySettings {
         if settings.header.is_none() {
             return Err(Problem::field("Gate-Call-Key", "needs the header `Idempotency-Key`"));
         }
-        let agent = settings.agent.0.to_be_bytes();
-        let parts = [b"Gate-Call-Key", &agent[..], call_key.as_bytes()];
-        settings.call_key = Some(Digest::of_parts(&parts));
+        settings.call_key = Some(call_key_digest(settings.agent, call_key.as_bytes()));
         Ok(settings)
     }
 
@@ -180,6 +178,11 @@ impl KeySettings {
         let (rest, _) = body.without(field!(IntentFields, metadata), |body| plain_digest(body));
         Some(BoundKey { digest, body: Digest::of_parts(&[&rest.0, stated.as_bytes()]) })
     }
+}
+
+/// Where the ledger keeps an agent's `Gate-Call-Key`.
+pub(crate) fn call_key_digest(agent: AgentId, sent: &[u8]) -> Digest {
+    Digest::of_parts(&[b"Gate-Call-Key", &agent.0.to_be_bytes(), sent])
 }
 
 /// Reads a parameter that says how long a key or a repeat window lasts.

@@ -49,6 +49,18 @@ async fn a_repeat_may_differ_only_in_metadata_that_a_header_replaces() {
 }
 
 #[tokio::test]
+async fn an_agent_can_ask_whether_its_own_call_key_is_taken() {
+    let (api, old, new) = rotated().await;
+    let is_taken = async |key: &str| {
+        api.get("/v1/call-keys/order-17", key).await.is(200).body["taken"].as_bool().unwrap()
+    };
+    assert!(!is_taken(&old).await);
+    api.submit_with(&old, &[KEY, CALL], &basic(5)).await.is(200);
+    assert!(is_taken(&new).await);
+    assert!(!is_taken(&api.agent).await);
+}
+
+#[tokio::test]
 async fn an_unusable_call_key_is_refused() {
     let api = TestApi::policed(&[("basic", BASIC)]).await;
     for headers in [&[CALL][..], &[KEY, ("Gate-Call-Key", "with space")]] {
