@@ -61,7 +61,6 @@ oidc:
   client_secret: "${secret:token}"
   client_auth: basic
   redirect_urls: ["https://localhost/"]
-  cookie_domain: localhost
   scopes: [email]
   name: Staff
   session_seconds: 3600

@@ -37,9 +37,6 @@ pub struct Settings {
     /// `redirect_urls` and `audiences` is required.
     #[serde(default)]
     pub redirect_urls: Vec<String>,
-    /// The domain of the session cookie, which makes one sign-in valid for all hosts in that
-    /// domain. Without it, people sign in to each host separately.
-    pub cookie_domain: Option<String>,
     /// The scopes to request in addition to `openid`.
     #[serde(default = "scopes")]
     pub scopes: Vec<String>,
@@ -200,11 +197,6 @@ impl Settings {
             }
             if self.is_https() && url.scheme() != "https" {
                 return Err(wrong("another one is https, so cookies need https here too"));
-            }
-            let Some(domain) = &self.cookie_domain else { continue };
-            let below = url.domain().and_then(|host| host.strip_suffix(domain.as_str()));
-            if !below.is_some_and(|rest| rest.is_empty() || rest.ends_with('.')) {
-                return Err(format!("cookie_domain: {text} is not in the domain {domain:?}"));
             }
         }
         Ok(())

@@ -129,7 +129,6 @@ mod tests {
         let cases = [
             (id, id,                                        ""),
             (id, "id: gate\n  audiences: [api]",            ""),
-            (id, "id: gate\n  cookie_domain: gate.example", ""),
             (page, "http://localhost:4000/",                ""),
             ("groups: ops", "staff: true, level: 3",        ""),
             (issuer, "http://id.example",                   "oidc.issuer: http is for loopback"),
@@ -143,7 +142,6 @@ mod tests {
             (page, "https://gate.example/callback",         "oidc.redirect_urls[0]: expected the"),
             (page, "https://a.example/, http://localhost/", "oidc.redirect_urls[1]: another one"),
             (page, "",                                      "oidc.redirect_urls: name the"),
-            (id, "id: gate\n  cookie_domain: te.example",   "oidc.cookie_domain:"),
             (id, "id: gate\n  audiences: [gate]",           "oidc.audiences: the client id"),
             (id, "id: gate\n  scopes: [openid email]",      "oidc.scopes:"),
             (id, "id: gate\n  session_seconds: 59",         "oidc.session_seconds is 59"),
