@@ -57,6 +57,34 @@ async fn the_examples_run_in_order_also_without_the_first_node() {
     assert!(shell(&bench).contains("throughput"));
 }
 
+#[test]
+fn git_ignores_what_dev_writes_and_nothing_else() {
+    let (home, port) = (TempDir::new().unwrap(), base_port());
+    let untracked = || {
+        let script = "git init -q && git ls-files --others --exclude-standard dev";
+        let done = Command::new("sh").args(["-c", script]).current_dir(&home).output().unwrap();
+        assert!(done.status.success(), "{done:?}");
+        String::from_utf8(done.stdout).unwrap()
+    };
+    let run_dev = || Dev::start(home.path(), &fixture(""), port).process.stop(Signal::TERM);
+    let dev = Dev::start(home.path(), &fixture(""), port);
+    assert_eq!(untracked(), "");
+    drop(dev);
+
+    // The directory exists already, and has files of the user's.
+    let ignore_file = home.path().join("dev/.gitignore");
+    fs::write(&ignore_file, "*.bak").unwrap();
+    for name in ["dev/notes.bak", "dev/notes.md"] {
+        fs::write(home.path().join(name), "mine").unwrap();
+    }
+    assert!(untracked().contains("dev/keys.json"));
+    run_dev();
+    assert_eq!(untracked(), "dev/.gitignore\ndev/notes.md\n");
+    let once = fs::read_to_string(&ignore_file).unwrap();
+    run_dev();
+    assert_eq!(fs::read_to_string(&ignore_file).unwrap(), once);
+}
+
 #[tokio::test]
 async fn dev_names_the_policies_in_force_and_how_to_declare_a_secret() {
     let (home, port) = (TempDir::new().unwrap(), base_port());

@@ -1,10 +1,11 @@
 //! What `qgate dev` keeps in its directory: keys, `env` and `dev.json`.
 //!
 //! Promise: each file is replaced atomically; a reader of `dev.json` sees a cluster that answers.
-//! Invariant: files that hold keys are readable only by their owner.
+//! Invariant: files that hold keys are readable only by their owner, and Git ignores them.
 
 use std::collections::BTreeMap;
 use std::fs::{File, TryLockError};
+use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -29,6 +30,21 @@ use crate::dev::ports::Ports;
 
 /// Bytes of a state file.
 const STATE_BYTES_MAX: usize = 1024 * 1024;
+
+/// What Git must not commit. It is not `*`, because `--data` may name a project's own directory.
+const IGNORED: &str = "# The keys and data of `qgate dev`
+/applied-policies.json
+/archive/
+/ca/
+/data.key
+/dev.json
+/dev.lock
+/env
+/keys.json
+/node-[0-9]/
+/tls/
+/*.next
+";
 
 /// One node of `dev.json`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,7 +98,7 @@ pub(crate) struct DevDir {
 }
 
 impl DevDir {
-    /// Creates the directory if needed and locks it for this process.
+    /// Creates the directory if needed, locks it for this process, and hides its files from Git.
     ///
     /// # Errors
     /// If another `qgate dev` has locked it.
@@ -91,7 +107,10 @@ impl DevDir {
         files::make_private_dir(&path).map_err(|error| broken(&error))?;
         let lock = File::create(path.join("dev.lock")).map_err(|error| broken(&error))?;
         match lock.try_lock() {
-            Ok(()) => Ok(Self { path, _lock: lock }),
+            Ok(()) => {
+                ignore_in_git(&path.join(".gitignore"))?;
+                Ok(Self { path, _lock: lock })
+            }
             Err(TryLockError::WouldBlock) => {
                 let what = format!("another `qgate dev` uses {}", path.display());
                 Err(Failure::refused(what).next("stop it, or name another directory with --data"))
@@ -172,6 +191,23 @@ impl DevDir {
             _ => Ok(()),
         }
     }
+}
+
+/// Adds [`IGNORED`] to a `.gitignore`, and keeps its other lines.
+fn ignore_in_git(path: &Path) -> Result<(), Failure> {
+    let add = || {
+        let mut file = File::options().read(true).append(true).create(true).open(path)?;
+        let mut text = Vec::new();
+        file.read_to_end(&mut text)?;
+        if text.is_empty() {
+            write!(file, "/.gitignore\n{IGNORED}")
+        } else if String::from_utf8_lossy(&text).replace('\r', "").contains(IGNORED) {
+            Ok(())
+        } else {
+            write!(file, "\n{IGNORED}")
+        }
+    };
+    add().map_err(|error| broken(&io::Error::other(format!("{}: {error}", path.display()))))
 }
 
 /// The settings of the nodes of a development cluster.
