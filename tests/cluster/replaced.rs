@@ -129,21 +129,22 @@ async fn a_cluster_warns_if_its_backup_has_vanished_during_an_outage() {
     node.stop();
 }
 
-/// Runs `force-new` for a new node, and returns its remarks.
-fn force_new(home: &Path, survivor: &Path, more: &str) -> String {
-    let (config, data) = (home.join("forced.yaml"), home.join("forced"));
-    _ = fs::remove_dir_all(data);
+/// Runs `force-new` for a new node, and returns whether it succeeded, and its remarks.
+fn force_new(home: &Path, survivor: &Path, more: &str, options: &[&str]) -> (bool, String) {
+    let config = home.join("forced.yaml");
     let text = "node: {id: 2}\ndata_dir: forced\nhttp: {listen: '127.0.0.1:1'}\n";
     fs::write(&config, format!("{text}{more}")).unwrap();
     let mut command = qgate();
     command.args(["cluster", "force-new", "--by", "Ada", "--reason", "a test", "--config"]);
-    let output = command.arg(config).arg("--from").arg(survivor).output().unwrap();
-    assert!(output.status.success(), "{output:?}");
-    String::from_utf8(output.stderr).unwrap()
+    let output = command.arg(config).arg("--from").arg(survivor).args(options).output().unwrap();
+    if output.status.success() {
+        fs::remove_dir_all(home.join("forced")).unwrap();
+    }
+    (output.status.success(), String::from_utf8(output.stderr).unwrap())
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn force_new_says_if_the_backup_is_newer() {
+async fn force_new_refuses_a_node_that_is_older_than_the_backup() {
     let directory = TempDir::new().unwrap();
     let (home, survivor) = (directory.path(), directory.path().join("survivor"));
     let more = settings(home, "old");
@@ -156,11 +157,20 @@ async fn force_new_says_if_the_backup_is_newer() {
     old.wait_for_backup().await;
     old.stop();
 
-    assert!(!force_new(home, &home.join("data"), &more).contains("backup"));
-    let said = force_new(home, &home.join("data"), &more.replace("buckets/backup", "node.yaml"));
-    assert!(said.contains("cannot be compared with the backup"), "{said}");
-    let said = force_new(home, &survivor, &more);
-    assert!(said.contains("the backup is newer than the surviving node"), "{said}");
+    let (is_made, said) = force_new(home, &home.join("data"), &more, &[]);
+    assert!(is_made && !said.contains("backup"), "{said}");
+    let unreadable = more.replace("buckets/backup", "node.yaml");
+    let (is_made, said) = force_new(home, &home.join("data"), &unreadable, &[]);
+    assert!(is_made && said.contains("cannot be compared with the backup"), "{said}");
+
+    let of_mount_point = home.join("forced/lost+found");
+    fs::create_dir_all(&of_mount_point).unwrap();
+    let (is_made, said) = force_new(home, &survivor, &more, &[]);
+    assert!(!is_made && said.contains("the backup is newer than the surviving node"), "{said}");
+    let left = fs::read_dir(home.join("forced")).unwrap().map(|entry| entry.unwrap().path());
+    assert_eq!(Vec::from_iter(left), [of_mount_point]);
+    let insist = said.split(' ').find(|word| word.starts_with("--even-if")).expect(&said);
+    assert!(force_new(home, &survivor, &more, &[insist]).0);
     let advice = said.rsplit('`').nth(1).unwrap();
     let new = old.restored(&home.join("new"), 2, &more, &Vec::from_iter(advice.split(' '))).await;
     new.admin.get(&["v1", "intents", &later]).await.unwrap();

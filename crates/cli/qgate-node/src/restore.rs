@@ -3,8 +3,9 @@
 //! Invariant: both work offline. They fill an empty data directory, on which the node of the
 //! configuration starts.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
+use std::{fs, io};
 
 use ledger::forms::cluster::RestoreOptions;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
@@ -52,27 +53,21 @@ pub fn restore(output: Output, args: RestoreArgs) -> Outcome {
         return Err(Failure::usage(what).next(format!("write {}", bucket::URL_FORMS)));
     }
     let options = RestoreOptions { is_rehearsal: args.rehearsal, backup_url: None };
-    from_files(output, &Source::Backup(args.from), &NewNode::prepare(args.begin, options)?)
+    let node = NewNode::prepare(args.begin, options)?;
+    let restored = node.fill_from(&Source::Backup(args.from))?;
+    on_own_runtime(|| node.finish(output, &restored))
 }
 
 /// Runs `qgate cluster force-new`.
 pub fn force_new(output: Output, args: ForceNewArgs) -> Outcome {
-    from_files(
-        output,
-        &Source::Node(args.from),
-        &NewNode::prepare(args.begin, RestoreOptions::default())?,
-    )
-}
-
-fn from_files(output: Output, from: &Source, node: &NewNode) -> Outcome {
-    let restored = restore_cluster(&node.settings, from, &node.words);
-    let restored = restored.map_err(|error| failed(&error))?;
+    let node = NewNode::prepare(args.begin, RestoreOptions::default())?;
+    let restored = node.fill_from(&Source::Node(args.from))?;
+    let compares = !args.even_if_backup_is_newer;
     on_own_runtime(|| async {
-        let done = node.finish(output, &restored).await;
-        if matches!(from, Source::Node(_)) {
-            node.warn_of_newer_backup(&restored).await;
+        if compares {
+            node.refuse_newer_backup(&restored).await?;
         }
-        done
+        node.finish(output, &restored).await
     })
 }
 
@@ -114,15 +109,20 @@ impl NewNode {
         Ok(Self { config_file: args.config, config, settings, words })
     }
 
+    fn fill_from(&self, source: &Source) -> Result<Restored, Failure> {
+        restore_cluster(&self.settings, source, &self.words).map_err(|error| failed(&error))
+    }
+
     async fn finish(&self, output: Output, restored: &Restored) -> Outcome {
         self.report(output, restored);
         archive_check::warn_unless_present(&self.config, &restored.archive_objects).await;
         Ok(Exit::Done)
     }
 
-    async fn warn_of_newer_backup(&self, restored: &Restored) {
+    /// Empties the data directory again if it refuses, so that no node starts there.
+    async fn refuse_newer_backup(&self, restored: &Restored) -> Result<(), Failure> {
         let Some(url) = self.config.backup.as_ref().map(|backup| &backup.bucket.url) else {
-            return;
+            return Ok(());
         };
         let compared = async {
             let bucket = bucket_backup::open(&self.config, None, bucket::Retries::Brief);
@@ -133,20 +133,28 @@ impl NewNode {
         let compared = tokio::time::timeout(COMPARE_WITHIN, compared).await;
         match compared.unwrap_or_else(|_| Err("the bucket does not answer".into())) {
             Ok(None) => {}
-            Ok(Some(ListedBackup { folder, last_upload, .. })) => note(&format!(
-                "warning: the backup is newer than the surviving node, and its last upload was at \
-                 {}. To keep its changes, do not start this node: empty {}, and run `qgate cluster \
-                 restore` with `{} {}`",
-                last_upload.map(time_text).unwrap_or_default(),
-                shell::path(&self.config.data_dir),
-                shell::option("from", url),
-                shell::option("cluster", &folder),
-            )),
+            Ok(Some(ListedBackup { folder, last_upload, .. })) => {
+                let data_dir = &self.config.data_dir;
+                if let Err(error) = empty(data_dir) {
+                    note(&format!("warning: empty {} yourself: {error}", shell::path(data_dir)));
+                }
+                let what = format!(
+                    "the backup is newer than the surviving node; its last upload was at {}",
+                    last_upload.map(time_text).unwrap_or_default()
+                );
+                return Err(Failure::refused(what).next(format!(
+                    "run `qgate cluster restore` with `{} {}`, or add --even-if-backup-is-newer \
+                     to lose the backup's later changes",
+                    shell::option("from", url),
+                    shell::option("cluster", &folder),
+                )));
+            }
             Err(why) => note(&format!(
                 "warning: the surviving node cannot be compared with the backup at {url}, which \
                  may have more changes: {why}"
             )),
         }
+        Ok(())
     }
 
     fn report(&self, output: Output, restored: &Restored) {
@@ -182,6 +190,19 @@ impl NewNode {
              review until the precaution expires, or you run `qgate cluster end-precaution`",
         );
     }
+}
+
+/// Removes what a restore has written. It began with nothing but a mount point's `lost+found`.
+fn empty(data_dir: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(data_dir)? {
+        let path = entry?.path();
+        if !path.is_dir() {
+            fs::remove_file(path)?;
+        } else if !path.ends_with("lost+found") {
+            fs::remove_dir_all(path)?;
+        }
+    }
+    Ok(())
 }
 
 pub(crate) fn failed(error: &RestoreError) -> Failure {
