@@ -147,8 +147,8 @@ fn command_line(dev: &Dev, call: &str) {
     let submit = ["intent", "submit", call_file.to_str().unwrap(), "--exit-decision"];
     let wanted: [(&str, &[&str], i32, &str); 12] = [
         ("/agent_key", &submit, 12, call),
-        ("/agent_key", &submit[..3], 0, "no new intent"),
-        ("/agent_key", &submit[..3], 0, "duplicate    of int_"),
+        ("/agent_key", &submit[..3], 12, "no new intent"),
+        ("/agent_key", &submit[..3], 12, "duplicate    of int_"),
         ("/reviewer_keys/2", &["intent", "show", call], 0, "allowed"),
         ("/auditor_key", &["audit", "show", call], 0, "duplicate_refused"),
         ("/admin_key", &["policy", "list"], 0, "crm-enrichment-guard"),

@@ -57,7 +57,7 @@ async fn under_a_freeze_no_answer_says_you_may() {
     let freeze = admin.put(&["v1", "freezes"], &freeze).await.unwrap();
     assert_eq!(submit(&call(2), &[]), frozen);
     assert_eq!(submit(&call(1), &keyed), frozen, "a replay says how it is now");
-    assert_eq!(submit(&call(3), &["--batch"]), frozen);
+    assert_eq!(submit(&call(3), &["--idempotency-key", "third", "--batch"]), frozen);
     assert_eq!(submit(&call(4), &["--join"]), frozen);
     assert_eq!(submit(&call(4), &["--join"]), frozen, "joined");
     let elsewhere = json!({ "resource": "crm.contacts", "trigger": "write", "recordCount": 1 });
@@ -86,7 +86,7 @@ async fn under_a_freeze_no_answer_says_you_may() {
     assert_eq!((shown(), submit(&call(1), &keyed)), (Some(0), free));
     let first = agent.submit(&call(1), Some("first")).await.unwrap().id;
     agent.post(&["v1", "intents", &first, "cancel"], &json!({})).await.unwrap();
-    assert_eq!(submit(&call(1), &keyed), (13, Some("ended".to_owned())));
+    assert_eq!(submit(&call(1), &keyed), (11, Some("ended".to_owned())));
     let own = agent.get(&["v1", "agents", "self"]).await.unwrap();
     let suspend = ["v1", "agents", own.text("id").unwrap(), "suspend"];
     admin.post(&suspend, &json!({})).await.unwrap();

@@ -44,6 +44,7 @@ fn the_advice_after_a_lost_answer_makes_no_second_change() {
     let lines = home.path().join("intents.ndjson");
     fs::write(&lines, r#"{"resource": "crm.contacts", "payload": {}}"#).unwrap();
     let batch = ["intent", "submit", "--batch", lines.to_str().unwrap()];
+    let batch = [&batch[..], &["--idempotency-key", "import"]].concat();
     for words in [&submit[..], &batch, &["agent", "register", "bot"]] {
         let before = count(words[0]);
         let advice = String::from_utf8(run(&lossy, words).stderr).unwrap();
@@ -51,6 +52,7 @@ fn the_advice_after_a_lost_answer_makes_no_second_change() {
             .split("--idempotency-key ")
             .nth(1)
             .and_then(|rest| rest.split([' ', ';']).next());
+        let words = words.strip_suffix(&["--idempotency-key", "import"]).unwrap_or(words);
         let again = run(node, &[words, &["--idempotency-key", key.expect(&advice)]].concat());
         assert!(again.status.success(), "{again:?}");
         assert_eq!(count(words[0]), before + 1, "{words:?}");

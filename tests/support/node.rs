@@ -158,8 +158,13 @@ impl Node {
     }
 
     pub async fn start_again(&mut self) {
+        self.start_again_under(&[]).await;
+    }
+
+    /// The same under a wrapper, as in [`Self::start_under`].
+    pub async fn start_again_under(&mut self, before: &[&str]) {
         self.starts += 1;
-        self.process = serve(&self.home, self.starts, &[]);
+        self.process = serve(&self.home, self.starts, before);
         ready(&client_of(&self.http, None), &mut self.process, &self.home).await;
     }
 

@@ -23,20 +23,21 @@ use crate::node::{DemoArgs, DevArgs, InitArgs, InspectArgs, ServeArgs};
         qgate policy lint policies          check policies offline\n  \
         qgate intent list --status held     list intents awaiting approval\n\n\
         Exit codes:\n  \
-        0   The command succeeded, even if the intent was held or blocked.\n  \
+        0   The command succeeded. A submitted intent may still be waiting.\n  \
         1   The request was refused, or a check such as `policy lint` failed.\n  \
         2   The command line is invalid.\n  \
         3   The gate is unreachable.\n  \
         4   The cluster has no quorum.\n  \
         5   A disk is full.\n\
-        With --exit-decision:\n  \
-        10  The intent is held for review.\n  \
-        11  The intent is blocked.\n  \
+        A single `intent submit` also uses:\n  \
+        11  The intent was blocked, rejected or cancelled, or has expired.\n  \
         12  The intent is a duplicate.\n  \
+        15  The execution failed.\n\
+        --exit-decision uses 11, 12 and:\n  \
+        10  The intent is held for review.\n  \
         13  The intent is allowed but cannot run yet.\n  \
         14  The wait timed out, and the gate may still make the write.\n\
-        `intent wait` also uses:\n  \
-        15  The execution failed.\n  \
+        `intent wait` uses 11, 13 to 15 and:\n  \
         16  The outcome is in doubt.\n\
         `undo` and `intent rollback --wait` also use:\n  \
         17  Not everything was restored."

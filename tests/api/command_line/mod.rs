@@ -7,6 +7,7 @@ mod output;
 mod pasting;
 mod people;
 mod selections;
+mod submits;
 
 use std::process::Output;
 

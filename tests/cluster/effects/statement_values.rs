@@ -244,11 +244,14 @@ async fn the_exit_code_is_the_decision_after_the_preview() {
         let line = json!({ "resource": "any.sql", "payload": payload });
         std::fs::write(&batch, line.to_string()).unwrap();
         let single = ["--resource", "any.sql", "--payload", &payload.to_string()];
-        for words in [&single[..], &["--batch", batch.to_str().unwrap()]] {
-            let (exit, printed) = scene.submit_with_exit_code(words);
+        for words in [single, ["--batch", batch.to_str().unwrap(), "--idempotency-key", "job"]] {
+            let (exit, printed) = scene.submit_with_exit_code(&words);
             assert_eq!((exit, printed.contains("held")), (Some(code), code == 10), "{printed}");
             assert!(printed.contains(shown), "{printed}");
         }
+        let plain = [&["intent", "submit"], &single[..]].concat();
+        let exit = scene.node.qgate(&scene.node.keys[1], &plain).status.code();
+        assert_eq!(exit, Some(if code == 10 { 0 } else { code }), "without --exit-decision: {sql}");
     }
     scene.node.stop();
 }

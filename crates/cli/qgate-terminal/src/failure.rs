@@ -1,7 +1,6 @@
 //! Failures of commands: what, why, what next, and the exit code that scripts branch on.
 //!
-//! Invariant: a decision of the gate is no failure; a held or blocked intent exits with 0 unless
-//! the caller asked for `--exit-decision` or waits for the intent.
+//! Invariant: a decision of the gate is no failure. It is printed as an answer, whatever its code.
 
 use std::fmt;
 use std::process::ExitCode;
@@ -12,7 +11,7 @@ use serde_json::{Value, json};
 /// Exit codes. Part of the interface: never renumbered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exit {
-    /// Done, whatever the decision.
+    /// Done.
     Done = 0,
     /// Refused, or a lint found something.
     Refused = 1,
@@ -26,15 +25,15 @@ pub enum Exit {
     DiskFull = 5,
     /// With `--exit-decision`: people decide.
     Held = 10,
-    /// With `--exit-decision`: it must not run.
+    /// It must not run.
     Blocked = 11,
-    /// With `--exit-decision`: it was asked for before.
+    /// It was asked for before.
     Duplicate = 12,
     /// With `--exit-decision`: it is allowed, but must not run now.
     HeldBack = 13,
     /// The wait of `intent wait`, or that of `--exit-decision` for a preview, has ended.
     TimedOut = 14,
-    /// With `intent wait`: the execution failed.
+    /// The execution failed.
     Failed = 15,
     /// With `intent wait`: the outcome of the execution is unknown.
     InDoubt = 16,
@@ -180,12 +179,8 @@ const RUN_AGAIN: &str = "the outcome is unknown: run the same command again to l
 
 /// Another run would draw another key, and make the change a second time.
 fn next_if_open(key: &str) -> String {
-    format!("the outcome is unknown: run the same command with {} to learn it", key_flag(key))
-}
-
-/// The flag that repeats a command under its key, quoted for a shell.
-pub fn key_flag(key: &str) -> String {
-    crate::shell::option("idempotency-key", key)
+    let flag = crate::shell::option("idempotency-key", key);
+    format!("the outcome is unknown: run the same command with {flag} to learn it")
 }
 
 fn next_without_quorum(refusal: &Refusal) -> String {

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import itertools
 import json
+import uuid
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import ClassVar
@@ -168,7 +169,9 @@ class CommandLine(Http):
 
     async def submit(self, request: Request, body: Document) -> Document:
         command = [self.world.qgate, "intent", "submit", "--json"]
-        command += ["--idempotency-key", request.key] if request.key else []
+        # A batch needs a key, so a call without one is a new job each time.
+        key = request.key or (uuid.uuid4().hex if request.variant == "batch" else None)
+        command += ["--idempotency-key", key] if key else []
         command += ["--exit-decision"] if request.tool else []
         lines = [body]
         if request.variant == "batch":

@@ -1,11 +1,15 @@
 //! `qgate intent submit --batch`: many intents of one file, an answer for each line.
+//!
+//! Promise: nothing is sent unless every line is valid, and a repeat of the command writes no line
+//! again.
 
 use std::path::Path;
 
 use client::{BatchKeys, BatchLine, Client, Verdict};
-use qgate_terminal::failure::{Exit, Failure, Outcome, key_flag};
+use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{Column, cell, json_line, line, note, table_of};
+use serde_json::Value;
 use types::limits::INTENT_BATCH_BYTES_MAX;
 
 use crate::common::read_bytes;
@@ -43,16 +47,14 @@ pub(crate) async fn run(
     key_lifetime: Option<&str>,
     exit_decision: bool,
 ) -> Outcome {
-    let (name, bytes) = read_bytes(file, INTENT_BATCH_BYTES_MAX)?;
-    let text = String::from_utf8(bytes)
-        .map_err(|error| Failure::usage(format!("{name}: not UTF-8: {error}")))?;
-    if text.trim().is_empty() {
-        return Err(Failure::usage(format!("{name}: empty; write one JSON object a line")));
-    }
+    let key = global.idempotency_key.as_deref().ok_or_else(|| {
+        Failure::usage("a batch needs a key, because a repeat without one would write again")
+            .next("add --idempotency-key NAME with a name for this job, such as payouts-2027-03")
+    })?;
+    let text = read_lines(file)?;
     let client = global.client()?;
-    let key = global.idempotency_key.clone().unwrap_or_else(client::fresh_key);
-    let of_lines = line_keys(&key, &text);
-    let keys = BatchKeys { key: &key, of_lines: Some(&of_lines), lifetime: key_lifetime };
+    let of_lines = line_keys(key, &text);
+    let keys = BatchKeys { key, of_lines: Some(&of_lines), lifetime: key_lifetime };
     let mut answers = client.submit_keyed_batch(&text, keys).await?;
     let is_undecided = exit_decision && decide_all(&client, &mut answers).await.is_err();
     if global.output().is_json() {
@@ -62,8 +64,7 @@ pub(crate) async fn run(
     }
     let exit = exit_of(&answers, exit_decision);
     if answers.iter().any(|found| matches!(found.status(), 429 | 503)) {
-        let flag = key_flag(&key);
-        note(&format!(" next: run the same command with {flag}; decided lines are not repeated"));
+        note(" next: run the same command again; decided lines are not repeated");
     }
     if is_undecided && !matches!(exit, Exit::Refused | Exit::NoQuorum) {
         return Ok(Exit::TimedOut);
@@ -76,6 +77,30 @@ pub(crate) async fn run(
         }
     }
     Ok(exit)
+}
+
+/// The text of a file in which every line is a valid request.
+fn read_lines(file: &Path) -> Result<String, Failure> {
+    let (name, bytes) = read_bytes(file, INTENT_BATCH_BYTES_MAX)?;
+    for (number, line) in (1_usize..).zip(bytes.trim_ascii_end().split(|byte| *byte == b'\n')) {
+        check_line(line).map_err(|fault| {
+            Failure::usage(format!("{name}:{number}: {fault}; nothing was sent"))
+                .next("write one request on each line, as a JSON object, and run the command again")
+        })?;
+    }
+    String::from_utf8(bytes).map_err(|error| Failure::usage(format!("{name}: {error}")))
+}
+
+/// Reads a line as the gate does.
+fn check_line(line: &[u8]) -> Result<(), String> {
+    if line.trim_ascii().is_empty() {
+        return Err("the line is empty".into());
+    }
+    match payloads::json::parse(line) {
+        Ok(Value::Object(request)) => service::read_intent(request).map(drop),
+        Ok(_) => Err("not a JSON object".into()),
+        Err(error) => Err(format!("{} at {}, column {}", error.message, error.path, error.column)),
+    }
 }
 
 /// Waits for the previews of the held lines, until one takes too long.

@@ -1,4 +1,4 @@
-//! `--exit-decision` of an intent whose target the gate is still reading.
+//! The exit code of an intent whose target the gate is still reading.
 //!
 //! Invariant: such an intent is never reported as held, because the gate may allow and write it.
 

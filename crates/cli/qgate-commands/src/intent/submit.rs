@@ -1,7 +1,10 @@
 //! `qgate intent submit`: one intent, from a file, from flags or from both.
+//!
+//! Promise: it does not exit with 0 if the gate has decided that the write will not happen.
 
 use std::path::PathBuf;
 
+use api::Phase;
 use clap::Args;
 use client::{ReleasedForm, Request, Submission, Verdict};
 use qgate_terminal::failure::{Exit, Failure, Outcome};
@@ -15,6 +18,10 @@ use crate::intent::batch;
 use crate::intent::held_back::{exit_of_allowed, unless_undone};
 use crate::intent::previewed::{self, Undecided};
 use crate::intent::view::{OWNER_MAY_CONFIRM, equal, rejected_before, waiting_for};
+
+/// How long a key that the caller chose lasts after its intent has ended: as long as the longest
+/// hold of another intent of the same job.
+const KEY_LIFETIME: &str = "30d";
 
 const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
     ("joined", |row| {
@@ -58,14 +65,15 @@ const DUPLICATE: &[Column<api::DuplicateAnswer>] = &[
 #[command(
     override_usage = "qgate intent submit [OPTIONS] <FILE>\n       \
         qgate intent submit [OPTIONS] --resource <RESOURCE>\n       \
-        qgate intent submit [OPTIONS] --batch <FILE>",
+        qgate intent submit [OPTIONS] --batch <FILE> --idempotency-key <KEY>",
     after_help = "Examples:\n  \
     qgate intent submit intent.json --exit-decision\n  \
     qgate intent submit --resource crm.contacts --trigger write --payload '{\"records\":[]}'\n  \
     jq .intent report.json | qgate intent submit -\n  \
-    qgate intent submit --batch intents.ndjson --output json\n\n\
-    By default, the command exits with 0 even if the intent is held or blocked. To continue\n\
-    only if the intent may run, use --exit-decision:\n  \
+    qgate intent submit --batch intents.ndjson --idempotency-key import-17\n\n\
+    The command exits with 11 if the intent is blocked, or with 12 if it is a duplicate or\n\
+    repeats a write that was undone. An intent that waits exits with 0. To continue only if\n\
+    it may run now, use --exit-decision:\n  \
     qgate intent submit intent.json --exit-decision && do_the_write\n\n\
     A batch exits with 4 if the cluster was unavailable for one of its requests, or 1 if a\n\
     request was refused with an error. Otherwise, with --exit-decision, it exits with the\n\
@@ -78,8 +86,7 @@ pub(crate) struct SubmitArgs {
     #[arg(value_name = "FILE", required_unless_present_any = ["resource", "batch"])]
     file: Option<PathBuf>,
     /// File with up to 1,000 JSON requests, one per line, or `-` for standard input,
-    /// e.g. intents.ndjson. A line with a `request_key` is safe to send again and gets the same
-    /// answer
+    /// e.g. intents.ndjson. It needs --idempotency-key. Nothing is sent unless all lines are valid
     #[arg(long, value_name = "FILE", conflicts_with_all = [
         "file", "resource", "trigger", "policy", "payload", "metadata", "record_count",
         "expires_in", "on_behalf_of", "join", "context", "run",
@@ -123,19 +130,19 @@ pub(crate) struct SubmitArgs {
     #[arg(long)]
     join: bool,
     /// How long --idempotency-key, or the `request_key` of a request, lasts after its intent has
-    /// ended, e.g. 30d. The default is 24h, and the limit 90d
+    /// ended, e.g. 60d. The default is 30d, and the limit 90d
     #[arg(long, value_name = "TIME")]
     key_lifetime: Option<String>,
-    /// Exit with 10 if the intent is held, 11 if it is blocked, 12 if it is a duplicate or repeats
-    /// a write that was undone, or 13 if it is allowed but cannot run yet, as during a freeze.
-    /// It first waits for a preview, and exits with 14 if that takes over 30 seconds
+    /// Exit with 10 if the intent is held, 13 if it is allowed but cannot run yet, as during a
+    /// freeze, or 14 if its preview takes over 30 seconds
     #[arg(long)]
     exit_decision: bool,
 }
 
 /// Runs `qgate intent submit`.
 pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
-    let (exit_decision, key_lifetime) = (args.exit_decision, args.key_lifetime.clone());
+    let (exit_decision, has_key) = (args.exit_decision, global.idempotency_key.is_some());
+    let key_lifetime = args.key_lifetime.clone().or_else(|| has_key.then(|| KEY_LIFETIME.into()));
     if let Some(file) = &args.batch {
         return batch::run(global, file, key_lifetime.as_deref(), exit_decision).await;
     }
@@ -144,7 +151,7 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
     let request = Request::post(&["v1", "intents"], &intent).query_if("key_lifetime", key_lifetime);
     let mut submitted = client.submit_request(request).await?;
     let mut is_undecided = false;
-    if exit_decision && submitted.verdict == Verdict::Held {
+    if submitted.verdict == Verdict::Held {
         let status = api::field!(api::SubmitAnswer, status).name();
         match previewed::decide(&client, &mut submitted.answer.body, status).await {
             Ok(verdict) => submitted.verdict = verdict,
@@ -153,17 +160,17 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
     }
     let output = global.output();
     let body = &submitted.answer.body;
-    let (warnings, held_back) = match submitted.read()? {
+    let (warnings, held_back, mut phase) = match submitted.read()? {
         Submission::Intent(answer) => {
             output.fields(body, &*answer, SUBMITTED);
             if let Some(created) = &answer.intent.created {
                 reasons(output, &created.reasons);
             }
-            (answer.intent.warnings, answer.intent.held_back)
+            (answer.intent.warnings, answer.intent.held_back, answer.intent.phase)
         }
         Submission::Duplicate(answer) => {
             output.fields(body, &*answer, DUPLICATE);
-            (answer.duplicate.warnings, None)
+            (answer.duplicate.warnings, None, answer.duplicate.phase)
         }
     };
     if submitted.answer.is_replayed() {
@@ -176,14 +183,35 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
     for api::FieldWarning { field, message } in warnings {
         note(&harmless(&format!("warning: {field}: {message}")));
     }
-    if is_undecided {
-        return Ok(Exit::TimedOut);
-    }
     let verdict = unless_undone(submitted.verdict, body);
-    if exit_decision && verdict == Verdict::Allowed {
-        return Ok(exit_of_allowed(held_back.as_deref()));
+    if matches!(verdict, Verdict::Blocked | Verdict::Duplicate) {
+        return Ok(Exit::of_verdict(verdict, true));
     }
-    Ok(Exit::of_verdict(verdict, exit_decision))
+    if has_key && submitted.answer.is_replayed() {
+        // The first decision does not say whether the intent has since been rejected or has failed.
+        phase = client.intent(&submitted.id).await?.read::<api::Intent>()?.summary.phase;
+        note(&harmless(&format!("note: its phase is now {phase}")));
+    }
+    Ok(match exit_without_write(&phase) {
+        Some(exit) => exit,
+        None if !exit_decision => Exit::Done,
+        None if is_undecided => Exit::TimedOut,
+        None if verdict == Verdict::Allowed => exit_of_allowed(held_back.as_deref()),
+        None => Exit::Held,
+    })
+}
+
+/// The exit code of a phase after which the write will not happen.
+fn exit_without_write(phase: &Phase) -> Option<Exit> {
+    match phase {
+        Phase::Failed => Some(Exit::Failed),
+        Phase::Blocked
+        | Phase::Rejected
+        | Phase::Cancelled
+        | Phase::Superseded
+        | Phase::Expired => Some(Exit::Blocked),
+        _ => None,
+    }
 }
 
 /// The answer, if the submit created an intent that is held.
