@@ -4,7 +4,7 @@ import { tool, ToolLoopAgent } from "ai";
 import { Gate } from "quorum-gate-sdk";
 import { inputSchema, model, updateContacts } from "./crm.js";
 
-const gate = new Gate({ requireScope: true }); // QGATE_ENDPOINT, QGATE_API_KEY
+const gate = new Gate(); // QGATE_ENDPOINT, QGATE_API_KEY
 const agent = new ToolLoopAgent({
   model,
   tools: {

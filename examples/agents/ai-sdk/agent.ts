@@ -6,7 +6,7 @@ import { Gate } from "quorum-gate-sdk";
 import { guardTools, waitForDecisions } from "quorum-gate-sdk/ai-sdk";
 import { inputSchema, model, updateContacts } from "./crm.js";
 
-const gate = new Gate({ requireScope: true });
+const gate = new Gate();
 const description = "Update contacts in the CRM.";
 const tools = { updateContacts: tool({ description, inputSchema, execute: updateContacts }) };
 const agent = new ToolLoopAgent({

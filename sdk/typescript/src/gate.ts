@@ -19,7 +19,7 @@ import { type OptionNames, refuseUnknownOptions } from "./options.js";
 
 /** `notDone`, `atomic` and `notDoneIf` apply to every write that the client runs. */
 export interface GateOptions extends ClientOptions, FailureOptions {
-  /** Whether every guard, tool and call has to state its `scope`. */
+  /** Set it to false if you have one tenant. Guards, tools and calls then need no `scope`. */
   requireScope?: boolean;
 }
 
@@ -48,7 +48,7 @@ export class Gate extends Client {
     refuseUnknownOptions(options, GATE_OPTIONS, "Gate");
     checkCa(options.ca);
     super(options);
-    const { notDone, atomic, notDoneIf, requireScope = false } = options;
+    const { notDone, atomic, notDoneIf, requireScope = true } = options;
     if (typeof requireScope !== "boolean") {
       throw new Misconfigured("requireScope must be true or false");
     }
@@ -111,7 +111,6 @@ export class Gate extends Client {
    * result, or throws `Held` or the error that the call ended with. `cancel` withdraws a call.
    *
    * Pass the guarded function. Its options then apply, and an intent with another scope is refused.
-   * With a plain function, that takes `requireScope`.
    */
   async resume<Result, Args extends object = JsonObject>(
     intentId: string,

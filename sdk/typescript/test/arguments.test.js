@@ -158,14 +158,7 @@ test("a result that cannot be kept still ends the call", async () => {
 
 test("a guard refuses what it cannot keep safe", async () => {
   const { gate } = await newAgent(dev);
-  const refund = (region) =>
-    async function refund() {
-      return region;
-    };
-  gate.guard(ALLOW, refund("europe"));
-  gate.guard({ ...ALLOW, scope: "asia" }, refund("asia"));
   for (const [options, perform, expected] of [
-    [ALLOW, refund("africa"), /already guarded as refund/],
     [ALLOW, () => 1, /no name/],
     [ALLOW, function* lazy() {}, /generator/],
     [{}, echo, /name a resource/],

@@ -12,7 +12,7 @@ const killedAfterWrite = (options) => `
   import { writeSync } from "node:fs";
   import { Gate } from "quorum-gate-sdk";
 
-  await new Gate().guard(${JSON.stringify(options)}, function write() {
+  await new Gate({ requireScope: false }).guard(${JSON.stringify(options)}, function write() {
     writeSync(1, "written");
     process.kill(process.pid, "SIGKILL");
   })({ n: 1 });
@@ -20,7 +20,7 @@ const killedAfterWrite = (options) => `
 const WAITS = `
   import { Gate } from "quorum-gate-sdk";
 
-  await new Gate().run({ resource: "hold.notes" }, {}, () => console.log("written"));
+  await new Gate({ requireScope: false }).run({ resource: "hold.notes" }, {}, () => console.log("written"));
 `;
 
 // Each of these waits for a lease to end.
@@ -73,7 +73,7 @@ describe("a caller that dies", { concurrency: true }, () => {
       `import { readSync } from "node:fs";
        import { Gate } from "quorum-gate-sdk";
 
-       await new Gate().run({ resource: "allow.notes", leaseMs: 5000 }, {}, () => readSync(0, Buffer.alloc(1)));`,
+       await new Gate({ requireScope: false }).run({ resource: "allow.notes", leaseMs: 5000 }, {}, () => readSync(0, Buffer.alloc(1)));`,
       env,
     );
     const [id] = await entered("in_doubt");
@@ -91,7 +91,7 @@ test("a held call and a tail survive the leader, over TLS with a private CA", as
     apiKey: env.QGATE_API_KEY,
     timeoutMs: 2_000,
   });
-  const untrusted = await thrown(Unavailable, stranger.run({ resource: "allow.notes" }, {}, never));
+  const untrusted = await thrown(Unavailable, stranger.submit("allow.notes", {}));
   assert.match(untrusted.message, /certificate/);
 
   const leader = await cluster.leader();

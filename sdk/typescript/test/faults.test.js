@@ -144,7 +144,7 @@ test("a process that ends with a kept claim leaves no doubt, and its key asks ag
   const { id } = await dev.reviewer.approve((await gate.check(call, {})).id);
   const program = `
     import { Gate } from "quorum-gate-sdk";
-    const [gate, abort] = [new Gate(), new AbortController()];
+    const [gate, abort] = [new Gate({ requireScope: false }), new AbortController()];
     gate.execute = (...args) => (abort.abort(), Gate.prototype.execute.apply(gate, args));
     const call = { ...${JSON.stringify(call)}, signal: abort.signal };
     await gate.run(call, {}, () => process.exit(1)).catch(() => {});`;

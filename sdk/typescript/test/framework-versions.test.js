@@ -53,7 +53,8 @@ async function guardTwice(adapter, code, version, nodeOptions = []) {
     `import { Gate } from "./sdk/index.js";
     import * as adapter from "./sdk/adapters/${adapter}.js";
     const said = { warnings: [] };
-    const gate = new Gate({ logger: { warn: (text) => said.warnings.push(text) } });
+    const logger = { warn: (text) => said.warnings.push(text) };
+    const gate = new Gate({ logger, requireScope: false });
     try {
       for (const _ of [1, 2]) adapter.${ADAPTERS[adapter].guard};
     } catch (error) {

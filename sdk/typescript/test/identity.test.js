@@ -19,7 +19,7 @@ for (const seed of [1, 2, 3]) {
     const plans = Array.from({ length: 24 }, () => {
       const key = pick(undefined, undefined, undefined, "a", "b");
       const join = pick(undefined, undefined, true, key ? undefined : false);
-      return { key, join, scope: pick(undefined, "eu", "us") };
+      return { key, join, scope: pick(key ? "asia" : undefined, "eu", "us") };
     });
     async function call(plan, number) {
       const options = { ...plan, resource: "allow.stock", notDone: [Declined] };
@@ -131,16 +131,16 @@ for (const key of [undefined, "k"]) {
   }
 }
 
-test("a plain resume with another scope warns, unless requireScope refuses", async () => {
-  const { gate, client, warnings } = await newAgent(dev);
+test("a plain resume refuses another scope, and by default a missing one", async () => {
+  const { gate, client } = await newAgent(dev);
   const [strict, resource] = [client({ requireScope: true }), "hold.payouts"];
   const { id } = await dev.reviewer.approve((await gate.check({ resource, scope: "eu" }, {})).id);
-  for (const scope of [undefined, "", "us"]) {
-    await thrown(Misconfigured, strict.resume(id, resource, never, { scope }));
+  await thrown(Misconfigured, strict.resume(id, resource, never));
+  for (const scope of ["", "us"]) {
+    await thrown(Misconfigured, gate.resume(id, resource, never, { scope }));
   }
   assert.equal((await strict.resume(id, resource, () => 1, { scope: "eu" })).value, 1);
-  for (const scope of ["eu", "us"]) await gate.resume(id, resource, never, { scope });
-  assert.equal(warnings.filter((text) => text.includes("another scope")).length, 1);
+  assert.equal((await gate.resume(id, resource, never)).value, 1);
 });
 
 test("a duplicate of an undone write says so", async () => {

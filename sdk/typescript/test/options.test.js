@@ -67,24 +67,10 @@ test("ca must be PEM text", () => {
   for (const ca of [pem, Buffer.from(pem)]) new Gate({ ca });
 });
 
-test("with requireScope, every call states its scope", async () => {
-  const { gate: lax, client, intents } = await newAgent(dev);
-  const gate = client({ requireScope: true });
-  assert.throws(() => gate.guard(ALLOW, never), refusal(/has no scope/));
-  await assert.rejects(gate.run(ALLOW, {}, never), refusal(/has no scope/));
-  await assert.rejects(gate.check(ALLOW, {}), refusal(/has no scope/));
-  assert.deepEqual(await intents(), []);
-  // An empty scope keeps the calls that were made without one, and may be stated in each request.
-  await lax.run({ ...ALLOW, key: "k" }, {}, () => "first");
-  for (const write of [() => never(), () => never()]) {
-    assert.equal(await gate.guard({ ...ALLOW, key: "k", scope: "" }, write)({}), "first");
-  }
-});
-
 test("keyLifetime is sent with a key, and refused without one", async (t) => {
   const proxy = await serve(t, (seen) => forward(dev, seen));
   const gate = (await newAgent(dev)).client({ endpoint: proxy.url });
-  const [{ resource }, keyLifetime] = [ALLOW, "30d"];
+  const [{ resource }, keyLifetime] = [ALLOW, "40d"];
   const calls = (key) => [
     () => gate.run({ ...ALLOW, key, keyLifetime }, {}, () => 1),
     () => gate.submit(resource, {}, { key, keyLifetime }),
@@ -93,9 +79,31 @@ test("keyLifetime is sent with a key, and refused without one", async (t) => {
   for (const call of calls(undefined)) await assert.rejects(call(), refusal(/set a key/));
   for (const call of calls("k")) await call();
   await gate.run({ ...ALLOW, key: () => undefined, keyLifetime }, {}, () => 1);
-  assert.equal(proxy.sent("key_lifetime=30d").length, 3);
+  assert.equal(proxy.sent("key_lifetime=40d").length, 3);
   const tooLong = gate.run({ ...ALLOW, key: "other", keyLifetime: "91d" }, {}, never);
   await assert.rejects(tooLong, { name: "Refused", status: 400 });
+});
+
+test("a key that is not random lasts for 30 days, or for twice a longer hold", async (t) => {
+  const proxy = await serve(t, (seen) => forward(dev, seen));
+  const gate = (await newAgent(dev)).client({ endpoint: proxy.url });
+  const line = { resource: ALLOW.resource, payload: {} };
+  const run = (options) => gate.run({ ...ALLOW, ...options }, {}, () => 1);
+  for (const [call, expected] of [
+    [() => run({}), null],
+    [() => run({ key: "a" }), "30d"],
+    [() => run({ key: "b", expiresIn: "30d" }), "60d"],
+    [() => run({ key: "c", expiresIn: "20 days 1h" }), "41d"],
+    [() => run({ key: "d", expiresIn: "30d", keyLifetime: "24h" }), "24h"],
+    [() => gate.submit(line.resource, {}), null],
+    [() => gate.submit(line.resource, {}, { key: "e" }), "30d"],
+    [() => gate.batch([line]), null],
+    [() => gate.batch([{ ...line, request_key: "f" }]), "30d"],
+  ]) {
+    await call();
+    const { searchParams } = new URL(proxy.sent("/v1/intents").at(-1).url, proxy.url);
+    assert.equal(searchParams.get("key_lifetime"), expected, `${call}`);
+  }
 });
 
 test("wait_or_tell waits, and then tells of a refusal", async () => {

@@ -91,7 +91,8 @@ export async function* earlierForms(
     const sent = Object.entries(args).filter(([name]) => !Object.hasOwn(call.labels, name));
     if (!same(Object.fromEntries(sent), payload)) continue;
     const form = callWith(args);
-    if (hasOriginOf(gate, form, intent) || (await hadOtherApiKey(form, intent))) yield form;
+    const isOwn = [form, form.unscoped].some((one) => one && hasOriginOf(gate, one, intent));
+    if (isOwn || (await hadOtherApiKey(form, intent))) yield form;
   }
 }
 

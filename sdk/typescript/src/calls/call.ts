@@ -36,7 +36,7 @@ export interface CallOptions<Args, Result>
    * function returns undefined, the call has no key.
    */
   key?: FromArguments<Args, string>;
-  /** How long the key lasts after the call has ended, from `24h`, the default, to `90d`. */
+  /** How long the key lasts after the call has ended: `30d` by default, and at most `90d`. */
   keyLifetime?: string;
   /**
    * What decides where the write goes apart from the arguments, such as a tenant or a region. Calls
@@ -140,6 +140,7 @@ export class Call<Args extends object = object, Result = unknown> {
   readonly #key: string | undefined;
   readonly #scope: string | undefined;
   readonly #origin: ToolOrigin | undefined;
+  #unscoped: AnyCall | undefined;
 
   constructor(options: CallOptions<Args, Result>, args: Args, origin?: ToolOrigin) {
     checkCallOptions(options);
@@ -215,6 +216,20 @@ export class Call<Args extends object = object, Result = unknown> {
   /** Whether its run says all that the digest of its conversation and scope would. */
   get isIdentifiedByRun(): boolean {
     return this.#scope === undefined && this.run === this.#origin?.conversation;
+  }
+
+  /** The same call as it would be without its scope, if it has one. */
+  get unscoped(): AnyCall | undefined {
+    if (this.#scope === undefined) return undefined;
+    if (this.#unscoped) return this.#unscoped;
+    // The program's functions are not called again.
+    const { context } = this.options;
+    const options = {
+      ...this.options,
+      ...{ scope: "", key: this.#key, keyLifetime: this.keyLifetime },
+      context: typeof context === "function" ? this.context : context,
+    };
+    return (this.#unscoped = new Call(options, this.args, this.#origin));
   }
 
   get pausedFor(): string | undefined {
@@ -316,7 +331,8 @@ export function refuseMissingScope(
 ): void {
   if (!requiresScope || scope !== undefined) return;
   throw new Misconfigured(
-    `the Gate has requireScope, but a call to ${resource} has no scope. Set scope to what ` +
-      'decides where it writes, such as a tenant, or to "" if that is always the same place',
+    `a call to ${resource} has no scope. Set scope to what decides where it writes, such as a ` +
+      'tenant, or to "" if that is always the same place. If the program has one tenant, you can ' +
+      "create its Gate with requireScope: false instead",
   );
 }

@@ -107,7 +107,7 @@ function mayWait({ transport }: Client, memory: Memory, call: AnyCall): boolean 
   return hasTime && call.isForGate && memory.waits < WAITS_MAX;
 }
 
-function isOpen({ phase }: Intent): boolean {
+export function isOpen({ phase }: Intent): boolean {
   return OPEN_PHASES.some((open) => open === phase);
 }
 

@@ -70,7 +70,6 @@ export function guard<Args extends object, Result>(
     throw new Misconfigured("the function has no name to show to reviewers: set action");
   }
   refuseMissingScope(gate, options);
-  if (options.scope === undefined) refuseLookAlike(gate, options, perform);
 
   const optionsWith = (overrides: Overrides<Args, Result> = {}): CallOptions<Args, Result> => {
     refuseUnknownOptions(overrides, OVERRIDES, "one call of a guard");
@@ -117,27 +116,4 @@ export async function check<Args extends object, Result>(
   // The run that follows does not wait for a slow preview again.
   if (intent.awaitsPreview) gate.memory.slowPreviews.set(intent.id, true);
   return intent;
-}
-
-/**
- * JavaScript cannot look into a closure. Two functions under one name, such as the refunds of two
- * regions, would share their approvals and results.
- */
-function refuseLookAlike(
-  { memory }: Runner,
-  {
-    resource,
-    trigger = "write",
-    action,
-  }: Pick<CallOptions<never, never>, "resource" | "trigger" | "action">,
-  perform: unknown,
-): void {
-  const name = JSON.stringify([resource, trigger, action]);
-  if ((memory.unscoped.get(name) ?? perform) !== perform) {
-    throw new Misconfigured(
-      `another function is already guarded as ${action} on ${resource}, so their calls would ` +
-        "count as the same. Set scope to what tells them apart, such as a tenant, or set action",
-    );
-  }
-  memory.unscoped.set(name, perform);
 }

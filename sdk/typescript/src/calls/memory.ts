@@ -29,8 +29,6 @@ export class Memory {
   readonly altered = new Recent<{ forms: AnyCall[]; left: () => string | undefined }>();
   /** By a digest of a call with the arguments that its function left: its intent in doubt. */
   readonly doubts = new Recent<string>();
-  /** By resource, trigger and action: the function that is guarded under them without a scope. */
-  readonly unscoped = new Recent<unknown>();
   /** By resource: whether the gate was to carry out its last intent by itself. */
   readonly isWrittenByGate = new Recent<boolean>();
   /** The requests that are waiting for a write of the gate. */

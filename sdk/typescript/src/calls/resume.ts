@@ -3,7 +3,7 @@
 import type { Intent } from "../client/models.js";
 import { Misconfigured } from "../errors.js";
 import { isPlainObject } from "../json.js";
-import { type AnyCall, Call, type CallOptions, MEMBER, refuseMissingScope } from "./call.js";
+import { type AnyCall, Call, type CallOptions, MEMBER } from "./call.js";
 import type { Outcome } from "./outcome.js";
 import { hasOriginOf, isIntentOf, submittedPayload } from "./paused.js";
 import { run, type Runner } from "./run.js";
@@ -32,11 +32,11 @@ export async function resume<Args extends object, Result>(
     ...(undo && { undo }),
     ...(scope !== undefined && { scope }),
   };
-  refuseMissingScope(gate, options);
   const payload = (await submittedPayload(gate, intent)) ?? {};
   const args = withLabels(payload, intent, options.context) as Args;
-  if (guard || gate.requiresScope) await refuseForeign(gate, intent, forms(intent, options, args));
-  else if (scope !== undefined) warnIfForeign(gate, intent, forms(intent, options, args));
+  if (guard || scope !== undefined || gate.requiresScope) {
+    await refuseForeign(gate, intent, forms(intent, options, args));
+  }
   const call = new Call({ ...options, hold: "throw", timeoutMs: 0, join: true }, args);
   call.resumes = intent.id;
   return run(gate, call, { perform: guard?.perform ?? given });
@@ -60,15 +60,6 @@ async function refuseForeign(gate: Runner, intent: Intent, calls: AnyCall[]): Pr
     Misconfigured,
     `the intent is in phase ${intent.phase}, and was submitted with another scope, key, action ` +
       "or API key. Pass the guarded function that made the call",
-  );
-}
-
-/** One digest has both scope and key, so another scope looks like a key that was not given. */
-function warnIfForeign(gate: Runner, intent: Intent, calls: AnyCall[]): void {
-  if (calls.some((call) => hasOriginOf(gate, call, intent))) return;
-  gate.transport.logger.warn(
-    `${intent.id} is resumed, although it may have been submitted with another scope. To have ` +
-      "its scope checked, pass the guarded function to resume.",
   );
 }
 

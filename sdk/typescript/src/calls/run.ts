@@ -98,8 +98,11 @@ function assignStep(call: AnyCall): Step | undefined {
     return undefined;
   }
   // The name must outlast a rotation of the API key. The task's random id salts it.
-  const name = digest([task.name, { ...call.request("").body, context: null }]);
+  const nameOf = (form: AnyCall) =>
+    digest([task.name, { ...form.request("").body, context: null }]);
+  const name = nameOf(call);
   const step = takeStep(task.run, name);
   call.step = `${name}-${step.position}`;
+  if (call.unscoped) call.unscoped.step = `${nameOf(call.unscoped)}-${step.position}`;
   return step;
 }

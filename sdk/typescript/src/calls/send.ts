@@ -1,5 +1,6 @@
 // Sends a call with the headers by which the gate recognises its repeats.
 
+import { lifetimeFor } from "../client/bodies.js";
 import type { Client } from "../client/client.js";
 import { randomKey, type Request } from "../client/transport.js";
 import { digest } from "../json.js";
@@ -29,7 +30,7 @@ export function send(
   return client.sendSubmit(body, {
     ...options,
     key: key === undefined ? randomKey() : key + suffix,
-    query: { ...options.query, key_lifetime: call.keyLifetime },
+    query: { ...options.query, key_lifetime: key && (call.keyLifetime ?? lifetimeFor([body])) },
     headers: {
       ...options.headers,
       ...runHeaders(call.run),

@@ -4,18 +4,19 @@
 // no answer.
 
 import type { Client } from "../client/client.js";
-import { type Intent, OPEN_PHASES, type Order } from "../client/models.js";
+import type { Intent, Order } from "../client/models.js";
 import { duration } from "../client/settings.js";
 import { randomKey, type Request } from "../client/transport.js";
 import { GateError, KeyReused, Unavailable } from "../errors.js";
 import { digest, isPlainObject } from "../json.js";
 import type { AnyCall } from "./call.js";
-import { explainUnanswered, waitInSubmit } from "./gate-writes.js";
+import { explainUnanswered, isOpen, waitInSubmit } from "./gate-writes.js";
 import type { Memory } from "./memory.js";
 import { belongsToAnother } from "./ownership.js";
 import { resumedIntent } from "./paused.js";
 import { ABANDONED, send, type Sending } from "./send.js";
 import { sendUnlessInDoubt } from "./twins.js";
+import { refuseIfKeyWasUnscoped } from "./unscoped.js";
 
 /** How many unanswered claims of equal calls are kept. */
 const NONCES_MAX = 100;
@@ -44,6 +45,7 @@ export async function submit(
       ? sendKnownForm(client, call, { ...options, suffix })
       : sendUnlessInDoubt(client, call, { ...options, suffix });
   const paused = await resumedIntent(client, call);
+  if (hasKey && !paused) await refuseIfKeyWasUnscoped(client, call);
   let submitted: Submitted = paused ? { intent: paused, hasJoined: false } : await sendWith("");
   while (
     hasKey &&
@@ -54,10 +56,8 @@ export async function submit(
     // Every process derives the same key, so the retries of one failure are one call.
     submitted = await sendWith(`#${submitted.intent.id}`);
   }
-  const { id, phase } = submitted.intent;
-  if (!submitted.hasJoined && OPEN_PHASES.some((open) => open === phase)) {
-    memory.wasReturned.set(id, false);
-  }
+  const { intent, hasJoined } = submitted;
+  if (!hasJoined && isOpen(intent)) memory.wasReturned.set(intent.id, false);
   return submitted;
 }
 

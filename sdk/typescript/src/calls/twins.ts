@@ -2,13 +2,16 @@
 //
 // The digest of a scope changes with the API key. The gate then joins by `Gate-Call-Metadata`,
 // which older SDKs did not send without a key.
-// Invariant: only such an intent of another API key stops a call here.
+// Invariant: only such an intent of another API key, or the same call without its scope, stops a
+// call here.
 
 import type { Client } from "../client/client.js";
-import { InDoubt, Refused, Unavailable } from "../errors.js";
+import type { Intent } from "../client/models.js";
+import { InDoubt, Misconfigured, Refused, Unavailable } from "../errors.js";
 import { isPlainObject } from "../json.js";
 import { type AnyCall, MEMBER } from "./call.js";
 import { send, type Sending } from "./send.js";
+import { unscopedTwin } from "./unscoped.js";
 
 /**
  * The gate names at most this many twins. With fewer, a list is incomplete only while the gate is
@@ -33,8 +36,15 @@ export async function sendUnlessInDoubt(
       if (isIndexing(body)) continue;
       const ofOtherKeys = idsIn(body.twins_of_other_keys);
       for (const id of idsIn(body.twins_without_call_metadata)) {
-        if (ofOtherKeys.includes(id)) await refuseIfUnsettled(client, call, id);
+        if (!ofOtherKeys.includes(id)) continue;
+        const twin = await client.intent(id, { signal: call.options.signal });
+        const { metadata } = twin.raw;
+        if (isPlainObject(metadata) && MEMBER in metadata)
+          await refuseIfUnsettled(client, call, twin);
       }
+      const twins = { ids: idsIn(body.twins), ofOtherKeys, isComplete: body.complete !== false };
+      const unscoped = await unscopedTwin(client, call, twins);
+      if (unscoped) await refuseIfOpen(client, call, unscoped);
       return send(client, call, options);
     }
   }
@@ -45,11 +55,18 @@ function isIndexing({ complete, twins }: Refused["body"]): boolean {
   return complete === false && idsIn(twins).length < TWINS_LISTED_MAX;
 }
 
-async function refuseIfUnsettled(client: Client, call: AnyCall, id: string): Promise<void> {
+async function refuseIfOpen(client: Client, call: AnyCall, twin: Intent): Promise<void> {
+  if (twin.phase !== "held" && twin.phase !== "allowed")
+    return refuseIfUnsettled(client, call, twin);
+  throw twin.explain(
+    Misconfigured,
+    "the call was not run, because an equal call without a scope is open, perhaps for another " +
+      'tenant. Cancel that intent, or repeat the call with scope: ""',
+  );
+}
+
+async function refuseIfUnsettled(client: Client, call: AnyCall, twin: Intent): Promise<void> {
   const { signal } = call.options;
-  let twin = await client.intent(id, { signal });
-  const { metadata } = twin.raw;
-  if (!isPlainObject(metadata) || !(MEMBER in metadata)) return;
   if (twin.phase === "claimed") {
     twin = await client.watcher.wait(twin, {
       isPending: ({ phase }) => phase === "claimed",

@@ -33,6 +33,7 @@ import {
   intentBody,
   type IntentFilters,
   type IntentOptions,
+  lifetimeFor,
 } from "./bodies.js";
 import {
   Intent,
@@ -83,7 +84,7 @@ export class Client {
     checkKeyLifetime(options);
     const body = { ...intentBody(resource, payload, options), join: join || undefined };
     const request = { key: key === undefined ? randomKey() : headerKey(key), signal };
-    const query = { key_lifetime: keyLifetime };
+    const query = key === undefined ? {} : { key_lifetime: keyLifetime ?? lifetimeFor([body]) };
     return (await this.sendSubmit(body, { ...request, query, headers: runHeaders() })).intent;
   }
 
@@ -104,8 +105,10 @@ export class Client {
     );
     const headers = { "content-type": "application/x-ndjson", ...runHeaders() };
     const request = { method: "POST", path: "/v1/intents/batch", headers, signal, mayLookUp: true };
+    const hasKeys = intents.some(({ request_key }) => request_key);
+    const query = hasKeys ? { key_lifetime: keyLifetime ?? lifetimeFor(intents) } : {};
     const items = await this.transport.send(
-      { ...request, query: { key_lifetime: keyLifetime }, body: `${lines.join("\n")}\n` },
+      { ...request, query, body: `${lines.join("\n")}\n` },
       ({ text, endpoint }) => {
         const answers = text.trimEnd().split("\n").map(readObject);
         if (answers.length !== lines.length) throw new Malformed("the answer lacks lines");

@@ -7,7 +7,7 @@ import type { Query } from "./transport.js";
 export interface SubmitOptions extends IntentOptions, Abortable {
   /** A repeat with the same key gets the same intent, in its current phase. */
   key?: string;
-  /** How long the key lasts after the intent has ended, from `24h`, the default, to `90d`. */
+  /** How long the key lasts after the intent has ended: `30d` by default, and at most `90d`. */
   keyLifetime?: string;
   /** Whether to return an equal open intent of this agent instead of creating another. */
   join?: boolean;

@@ -103,12 +103,13 @@ export class DevGate {
     }
   }
 
-  /** A new client with the API key of this role. */
+  /** A new client with the API key of this role. By default it has one tenant. */
   client(role: Role = "agent", options: GateOptions = {}): Gate {
     return new Gate({
       endpoint: this.endpoints,
       apiKey: this.keys[role],
       ca: this.#ca,
+      requireScope: false,
       ...options,
     });
   }

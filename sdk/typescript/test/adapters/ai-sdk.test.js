@@ -245,7 +245,18 @@ test("with a new API key, a paused call is told from an equal call of another ch
   assert.equal((await generate(await rotateKey(dev, gate), "c2", messages)).text, "c2");
 });
 
-test("with requireScope, a tool states its scope", () => {
+test("a call without a scope is found behind the equal calls of many chats", async () => {
+  const { gate, intents } = await newAgent(dev);
+  const generate = (chat, scope) => {
+    const guarded = settings(gate, { resource: "hold.notes", scope }, { execute: never }, chat);
+    return generateText({ ...guarded, model: scripted([ARGS]), messages: [USER] });
+  };
+  for (let chat = 1; chat <= 18; chat++) await generate(`c${chat}`);
+  await assert.rejects(generate("c18", "eu"), /equal call without a scope is open/);
+  assert.equal((await intents()).length, 18);
+});
+
+test("a tool states its scope", () => {
   const gate = dev.client("agent", { requireScope: true });
   assert.throws(() => settings(gate, "allow.notes", { execute: never }), /has no scope/);
 });

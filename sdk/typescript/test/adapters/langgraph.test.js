@@ -376,6 +376,21 @@ test("a resume with a new API key does not repeat a call", async () => {
   assert.equal(writes, 1);
 });
 
+test("a resume does not repeat a call whose scope was added meanwhile", async () => {
+  const { gate } = await newAgent(dev);
+  let [writes, scope] = [0, undefined];
+  const graph = graphOfNode(async () => {
+    await gate.run({ resource: "allow.notes", scope }, ARGS, () => ++writes);
+    interrupt("Go on?");
+  });
+  await graph.invoke(INPUT, THREAD);
+  scope = "europe";
+  await assert.rejects(graph.invoke(new Command({ resume: "yes" }), THREAD), /without a scope/);
+  scope = "";
+  await graph.invoke(null, THREAD);
+  assert.equal(writes, 1);
+});
+
 test("a guarded function in a node asks again after a rejection", async () => {
   const { gate, intents } = await newAgent(dev);
   const guarded = gate.guard({ resource: "hold.notes", hold: "tell" }, never);

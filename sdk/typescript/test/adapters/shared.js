@@ -12,7 +12,7 @@ import { test } from "node:test";
 import { z } from "zod";
 import { never, newAgent, rotateKey } from "../support/gate.js";
 import { CHANGE, CLEARING, previewedTarget } from "../support/previewed.js";
-import { serve } from "../support/server.js";
+import { forward, serve } from "../support/server.js";
 
 export const schema = z.object({ text: z.string(), amount: z.number().max(1000) });
 export const ARGS = { text: "a", amount: 900 };
@@ -229,6 +229,37 @@ export function testAdapter(dev, framework) {
     scope = "eu";
     assert.equal((await resume(paused)).told, "wrote 900");
     assert.deepEqual(writes, [payload]);
+  });
+
+  test("a paused call is not made again after its scope was added", async () => {
+    const options = { ...HOLD };
+    const { start, resume, writes, intents } = await setUp(options);
+    const paused = await start();
+    await dev.reviewer.approve(paused.held[0]);
+    options.scope = "eu";
+    await resume(paused).catch((error) => assert.match(error.message, /scope/));
+    assert.deepEqual([writes, (await intents()).length], [[], 1]);
+  });
+
+  for (const rotates of [false, true]) {
+    test(`the model's repeat is not held again after its scope was added (new API key: ${rotates})`, async () => {
+      const options = { ...HOLD, hold: "tell" };
+      const { start, rotate, intents } = await setUp(options, never, rotates ? schema : generating);
+      await start("c1", [ORDER]);
+      if (rotates) await rotate();
+      options.scope = "eu";
+      await start("c1", [ORDER]).catch((error) => assert.match(error.message, /scope/));
+      assert.equal((await intents()).length, 1);
+      await start("c2", [ORDER]);
+      assert.equal((await intents()).length, 2);
+    });
+  }
+
+  test("the key of a tool call lasts for 30 days", async (t) => {
+    const proxy = await serve(t, (seen) => forward(dev, seen));
+    const gate = (await newAgent(dev)).client({ endpoint: proxy.url });
+    await framework(gate, ALLOW, () => "done", {}, schema).start("c1", [ARGS]);
+    assert.notEqual(proxy.sent("key_lifetime=30d").length, 0);
   });
 
   test("with tell and a new API key, the model's repeat gets what was approved", async () => {
