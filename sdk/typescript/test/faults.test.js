@@ -158,7 +158,7 @@ test("an allowed call takes two requests, and an endpoint keeps its path", async
   const { client } = await newAgent(dev);
   await client({ endpoint: `${proxy.url}/gate/` }).run(CALL, {}, () => 1);
   const paths = proxy.requests.map(({ url }) => url.replace(/exe_\w+/, "ID"));
-  assert.deepEqual(paths, ["/gate/v1/intents", "/gate/v1/executions/ID/report"]);
+  assert.deepEqual(paths, ["/gate/v1/intents?key_lifetime=30d", "/gate/v1/executions/ID/report"]);
 });
 
 test("only a guarded call asks for a minimal answer", async (t) => {

@@ -43,7 +43,7 @@ class Player {
 
   async resume({ resume, resource = this.options.resource, ...step }) {
     const write = ({ text, amount }) => this.writes.push([text, amount]) && (this.#state = amount);
-    const options = { scope: "default", undo: this.#undo(step) };
+    const options = { scope: "default", key: this.options.key, undo: this.#undo(step) };
     const resumed = this.agent.gate.resume(this.#ids[resume], resource, write, options);
     this.#check(step, await resumed.catch((error) => ({ error })));
   }

@@ -52,6 +52,21 @@ for (const rotates of [false, true]) {
   });
 }
 
+test("a call that release 0.3.0 sent is found with an empty scope, and stops any other", async () => {
+  const { gate } = await newAgent(dev);
+  const metadata = { quorum_gate: { origin: "c3508f5a462eac91fd6ffa854b9e084b" } };
+  const body = { ...ALLOW, trigger: "write", expires_in: "3d", payload: MAY, join: true, metadata };
+  const headers = {
+    "gate-call-key": "ae6c306cda70377737a74051ffbc2a5e",
+    "gate-call-metadata": "02c2a76f2e630985b31a10921cc3582b5dd50f04d9dc40a5e2dc487070c47c2c",
+  };
+  const { intent } = await gate.sendSubmit(body, { key: "of-another-api-key", headers });
+  const send = (scope, write) => gate.run({ ...ALLOW, key: "may", scope }, MAY, write);
+  await thrown(Misconfigured, send("eu", never));
+  assert.equal((await send("", () => 1)).intentId, intent.id);
+  await thrown(Misconfigured, send("eu", never));
+});
+
 test("a call with a scope keeps its result if its key is later used without one", async () => {
   const { gate } = await newAgent(dev);
   const send = (scope, write) => gate.run({ ...ALLOW, key: "may", scope }, MAY, write);

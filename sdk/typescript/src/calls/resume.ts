@@ -10,13 +10,13 @@ import { run, type Runner } from "./run.js";
 import { guardParts } from "./undo.js";
 import type { Perform } from "./write.js";
 
-export type ResumeOptions<Args> = Pick<CallOptions<Args, never>, "undo" | "scope">;
+export type ResumeOptions<Args> = Pick<CallOptions<Args, never>, "undo" | "scope" | "key">;
 
 export async function resume<Args extends object, Result>(
   gate: Runner,
   intent: Intent,
   given: Perform<Args, Result>,
-  { undo, scope }: ResumeOptions<Args>,
+  { undo, scope, key }: ResumeOptions<Args>,
 ): Promise<Outcome<Result>> {
   const guard = guardParts.get(given) as
     { options: CallOptions<Args, Result>; perform: Perform<Args, Result> } | undefined;
@@ -31,6 +31,7 @@ export async function resume<Args extends object, Result>(
     ...stated,
     ...(undo && { undo }),
     ...(scope !== undefined && { scope }),
+    ...(key !== undefined && { key }),
   };
   const payload = (await submittedPayload(gate, intent)) ?? {};
   const args = withLabels(payload, intent, options.context) as Args;
@@ -59,7 +60,7 @@ async function refuseForeign(gate: Runner, intent: Intent, calls: AnyCall[]): Pr
   throw intent.explain(
     Misconfigured,
     `the intent is in phase ${intent.phase}, and was submitted with another scope, key, action ` +
-      "or API key. Pass the guarded function that made the call",
+      "or API key. Pass the guarded function that made the call, or its scope and key",
   );
 }
 
