@@ -23,8 +23,9 @@ test("by default, every call states its scope", async () => {
 
   const send = (client, key, scope, result) =>
     client.guard({ ...ALLOW, key, scope }, () => result)(MAY);
-  for (const tenant of ["acme", "globex"])
+  for (const tenant of ["acme", "globex"]) {
     assert.equal(await send(gate, "a", tenant, tenant), tenant);
+  }
   const single = new Gate({ ...access, requireScope: false });
   for (const result of [1, 2]) assert.equal(await send(single, "b", undefined, result), 1);
   assert.equal(await send(gate, "b", "", 3), 1);
@@ -52,7 +53,7 @@ for (const rotates of [false, true]) {
   });
 }
 
-test("a call that release 0.3.0 sent is found with an empty scope, and stops any other", async () => {
+test("a call that release 0.3.0 sent continues with an empty scope only", async () => {
   const { gate } = await newAgent(dev);
   const metadata = { quorum_gate: { origin: "c3508f5a462eac91fd6ffa854b9e084b" } };
   const body = { ...ALLOW, trigger: "write", expires_in: "3d", payload: MAY, join: true, metadata };

@@ -39,8 +39,9 @@ export async function sendUnlessInDoubt(
         if (!ofOtherKeys.includes(id)) continue;
         const twin = await client.intent(id, { signal: call.options.signal });
         const { metadata } = twin.raw;
-        if (isPlainObject(metadata) && MEMBER in metadata)
+        if (isPlainObject(metadata) && MEMBER in metadata) {
           await refuseIfUnsettled(client, call, twin);
+        }
       }
       const twins = { ids: idsIn(body.twins), ofOtherKeys, isComplete: body.complete !== false };
       const unscoped = await unscopedTwin(client, call, twins);
@@ -56,8 +57,9 @@ function isIndexing({ complete, twins }: Refused["body"]): boolean {
 }
 
 async function refuseIfOpen(client: Client, call: AnyCall, twin: Intent): Promise<void> {
-  if (twin.phase !== "held" && twin.phase !== "allowed")
+  if (twin.phase !== "held" && twin.phase !== "allowed") {
     return refuseIfUnsettled(client, call, twin);
+  }
   throw twin.explain(
     Misconfigured,
     "the call was not run, because an equal call without a scope is open, perhaps for another " +

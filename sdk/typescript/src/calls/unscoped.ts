@@ -23,7 +23,7 @@ export async function refuseIfKeyWasUnscoped(client: Client, call: AnyCall): Pro
   );
 }
 
-/** The call's open intent without a scope among its oldest twins, unless it has one of its own. */
+/** The twin that is this call without its scope, unless the call has an open intent of its own. */
 export async function unscopedTwin(
   client: Client,
   call: AnyCall,
@@ -33,7 +33,7 @@ export async function unscopedTwin(
   if (!unscoped) return undefined;
   const { resource, action, signal } = options;
   const ids = new Set(twins.ids);
-  // Without a scope, the equal calls of a guard share one intent, but each conversation has its own.
+  // Without a scope, a guard's equal calls share one intent, but each conversation has its own.
   if (!twins.isComplete && call.isToolCall) {
     for await (const intent of client.intents({ resource, run, signal })) {
       if (intent.raw.action === action && isOpen(intent)) ids.add(intent.id);

@@ -78,7 +78,7 @@ export function checkKeyLifetime({
   }
 }
 
-/** The default lifetime of a key that is not random. It outlasts a later hold of the same length. */
+/** The default lifetime of a key that is not random. It outlasts a later, equal hold. */
 export function lifetimeFor(bodies: readonly SubmitRequest[]): string {
   const holds = bodies.map(({ expires_in }) => {
     const parts = [...`${expires_in}`.toLowerCase().matchAll(/([\d.]+) *(ms|[wdhms])/g)];
