@@ -144,7 +144,7 @@ test("a process that ends with a kept claim leaves no doubt, and its key asks ag
   const { id } = await dev.reviewer.approve((await gate.check(call, {})).id);
   const program = `
     import { Gate } from "quorum-gate-sdk";
-    const [gate, abort] = [new Gate(), new AbortController()];
+    const [gate, abort] = [new Gate({ requireScope: false }), new AbortController()];
     gate.execute = (...args) => (abort.abort(), Gate.prototype.execute.apply(gate, args));
     const call = { ...${JSON.stringify(call)}, signal: abort.signal };
     await gate.run(call, {}, () => process.exit(1)).catch(() => {});`;
@@ -158,7 +158,7 @@ test("an allowed call takes two requests, and an endpoint keeps its path", async
   const { client } = await newAgent(dev);
   await client({ endpoint: `${proxy.url}/gate/` }).run(CALL, {}, () => 1);
   const paths = proxy.requests.map(({ url }) => url.replace(/exe_\w+/, "ID"));
-  assert.deepEqual(paths, ["/gate/v1/intents", "/gate/v1/executions/ID/report"]);
+  assert.deepEqual(paths, ["/gate/v1/intents?key_lifetime=30d", "/gate/v1/executions/ID/report"]);
 });
 
 test("only a guarded call asks for a minimal answer", async (t) => {

@@ -3,20 +3,20 @@
 import type { Intent } from "../client/models.js";
 import { Misconfigured } from "../errors.js";
 import { isPlainObject } from "../json.js";
-import { type AnyCall, Call, type CallOptions, MEMBER, refuseMissingScope } from "./call.js";
+import { type AnyCall, Call, type CallOptions, MEMBER } from "./call.js";
 import type { Outcome } from "./outcome.js";
 import { hasOriginOf, isIntentOf, submittedPayload } from "./paused.js";
 import { run, type Runner } from "./run.js";
 import { guardParts } from "./undo.js";
 import type { Perform } from "./write.js";
 
-export type ResumeOptions<Args> = Pick<CallOptions<Args, never>, "undo" | "scope">;
+export type ResumeOptions<Args> = Pick<CallOptions<Args, never>, "undo" | "scope" | "key">;
 
 export async function resume<Args extends object, Result>(
   gate: Runner,
   intent: Intent,
   given: Perform<Args, Result>,
-  { undo, scope }: ResumeOptions<Args>,
+  { undo, scope, key }: ResumeOptions<Args>,
 ): Promise<Outcome<Result>> {
   const guard = guardParts.get(given) as
     { options: CallOptions<Args, Result>; perform: Perform<Args, Result> } | undefined;
@@ -31,12 +31,13 @@ export async function resume<Args extends object, Result>(
     ...stated,
     ...(undo && { undo }),
     ...(scope !== undefined && { scope }),
+    ...(key !== undefined && { key }),
   };
-  refuseMissingScope(gate, options);
   const payload = (await submittedPayload(gate, intent)) ?? {};
   const args = withLabels(payload, intent, options.context) as Args;
-  if (guard || gate.requiresScope) await refuseForeign(gate, intent, forms(intent, options, args));
-  else if (scope !== undefined) warnIfForeign(gate, intent, forms(intent, options, args));
+  if (guard || scope !== undefined || gate.requiresScope) {
+    await refuseForeign(gate, intent, forms(intent, options, args));
+  }
   const call = new Call({ ...options, hold: "throw", timeoutMs: 0, join: true }, args);
   call.resumes = intent.id;
   return run(gate, call, { perform: guard?.perform ?? given });
@@ -59,16 +60,7 @@ async function refuseForeign(gate: Runner, intent: Intent, calls: AnyCall[]): Pr
   throw intent.explain(
     Misconfigured,
     `the intent is in phase ${intent.phase}, and was submitted with another scope, key, action ` +
-      "or API key. Pass the guarded function that made the call",
-  );
-}
-
-/** One digest has both scope and key, so another scope looks like a key that was not given. */
-function warnIfForeign(gate: Runner, intent: Intent, calls: AnyCall[]): void {
-  if (calls.some((call) => hasOriginOf(gate, call, intent))) return;
-  gate.transport.logger.warn(
-    `${intent.id} is resumed, although it may have been submitted with another scope. To have ` +
-      "its scope checked, pass the guarded function to resume.",
+      "or API key. Pass the guarded function that made the call, or its scope and key",
   );
 }
 
