@@ -1,6 +1,6 @@
 """Quorum Gate for Python: a write runs only as the gate allows, and at most once.
 
-gate = Gate(require_scope=True)  # QGATE_ENDPOINT, QGATE_API_KEY
+gate = Gate()  # QGATE_ENDPOINT, QGATE_API_KEY
 
 @gate.guard(resource="crm.contacts")
 def update_contacts(records: list[dict]) -> int: ...

@@ -27,7 +27,7 @@ from ._http import Malformed
 from ._json import dump, encode
 from ._recent import Recent
 from ._runs import current_run, run_headers
-from ._settings import Settings, check_key_lifetime, check_seconds
+from ._settings import Settings, check_key_lifetime, check_seconds, default_key_lifetime
 from ._transport import (
     Request,
     Response,
@@ -96,7 +96,7 @@ class Api:
         """Asks for a write; `phase` has the decision. Raises `Duplicate` for a duplicate.
 
         The same `key` names the same intent, whose present phase and `undone_by` are returned. It
-        lasts for `key_lifetime` after the intent's end. `join` also finds an equal open intent.
+        lasts 30 days after the intent's end, or `key_lifetime`. `join` finds an equal open intent.
 
         `context` is your claim about the call for rules and reviewers, usually with a `reason`. It
         may differ in a repeat; the intent keeps the first.
@@ -106,6 +106,8 @@ class Api:
         body |= submit_members(action, expires_in, join)
         sent_key = random_key() if key is None else header_key(key)
         check_key_lifetime(key_lifetime, has_key=key is not None)
+        if key is not None:
+            key_lifetime = key_lifetime or default_key_lifetime(expires_in)
         query, headers = {"key_lifetime": key_lifetime}, run_headers(current_run())
         return (await self.send_submit(body, sent_key, headers, query))[0]
 
@@ -148,6 +150,8 @@ class Api:
         """
         if not intents:
             return []
+        if any("request_key" in item for item in intents):
+            key_lifetime = key_lifetime or default_key_lifetime()
         lines = [dump({"request_key": random_key()} | encode(item, "intent")) for item in intents]
 
         def read(response: Response) -> list[Intent | GateError]:

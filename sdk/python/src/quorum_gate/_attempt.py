@@ -22,8 +22,8 @@ from ._calls.claims import Claim
 from ._calls.gate_writes import NO_DESTINATION, lacks_destination, missing_destination, order_of
 from ._calls.settling import settled
 from ._calls.submit import submit
+from ._calls.unscoped import under_known_key
 from ._calls.withdrawal import ABANDONED, DENIED, was_abandoned, withdraw
-from ._inference import uncompared
 from ._json import same
 from ._lease import ARGUMENTS_CHANGED, RETRYABLE, Lease, Report, log
 from ._runs import in_run
@@ -71,7 +71,6 @@ class Attempt:
         self, api: Callable[[], Api], call: Call, cancellation: Cancellation | None
     ) -> None:
         self._has_joined = False
-        self._advice = ""
         self._cancellation = cancellation
         self._connect = api
         self._call = call
@@ -88,8 +87,6 @@ class Attempt:
         """Whether the gate had the intent before this call."""
         self.was_held = False
         """Whether the intent needed an approval."""
-        self.unconfirmed: list[str] = []
-        """The values that are not compared, and may have been others for the earlier call."""
 
     async def begin(self) -> Lease | Recorded | Simulation:
         api, call = self._connect(), self._call
@@ -105,7 +102,7 @@ class Attempt:
             )
         if self._cancellation is not None:
             self._cancellation.withdrawals.append(self._withdraw)
-        turn = asyncio.Lock()
+        self._call, turn = await under_known_key(api, call), asyncio.Lock()
         while True:
             if self._cancellation is not None and self._cancellation.has_happened:
                 raise Cancelled(ABANDONED)
@@ -128,8 +125,6 @@ class Attempt:
                 ):
                     turn = api.queues.setdefault(self.intent.id, asyncio.Lock())
             except GateError as error:
-                if isinstance(error, Held):
-                    error.detail += self._advice
                 if self.intent is not None and error.intent_id in (None, self.intent.id):
                     error.intent_id, error.url = self.intent.id, self.intent.url
                 raise
@@ -233,10 +228,8 @@ class Attempt:
         writes.note_writer(resource, found.intent)
         self.intent = claim.ended or found.intent
         self.submitted, self.phase = found.payload, self.intent.phase
-        self._has_joined, self._advice = found.has_joined, found.advice
+        self._has_joined = found.has_joined
         self.is_earlier, self.was_held = found.is_earlier, False
-        own = self._call.origin.uncompared
-        self.unconfirmed = uncompared.unconfirmed(found.intent.id, own, found.is_earlier)
         if claim.order is None:
             return None
         lease = self._lease(api, claim.order, came_with_submit=True)

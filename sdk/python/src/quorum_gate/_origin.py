@@ -40,16 +40,6 @@ class Origin:
     """Whose run it is, if the adapter's key may also be that of another run's call."""
     run: tuple[Any, ...] = ()
     """What else tells such runs apart."""
-    settings: Mapping[str, Any] = dataclasses.field(default_factory=dict)
-    """The plain values around the function that its code reads."""
-    newer_settings: frozenset[str] = frozenset()
-    """The names of those that release ed34ae8 did not read."""
-    ignored_settings: Mapping[str, Any] = dataclasses.field(default_factory=dict, compare=False)
-    """The ids of runs and connections, which release f03a59e counted among the settings."""
-    uncompared: Mapping[str, str] = dataclasses.field(default_factory=dict, compare=False)
-    """Digests of such values that may differ in a retry. They never leave the process."""
-    fields: frozenset[str] = frozenset()
-    """Members of the metadata that are sent even without a value. See `kind_fields`."""
     secrets: tuple[Any, ...] = ()
     """What the arguments contain, but their JSON masks or leaves out."""
     has_unique_key: bool = True
@@ -70,6 +60,14 @@ class Origin:
     """Whether the payload decides the key, so that an equal payload means an equal key."""
     stated_scope: str | None = None
     """The `scope=` of its guard or else of its adapter, which may be empty."""
+    unscoped_known: tuple[Any, ...] | None = None
+    """`known` without the adapter's scope, if it has one. See `_calls.unscoped`."""
+    unscoped_key: str | None = None
+    """The adapter's key without its scope, if that is part of the key."""
+    unscoped_step: str | None = None
+    """`step` for the same call without a scope."""
+    surroundings: Callable[[], list[Any]] = dataclasses.field(default=list, compare=False)
+    """Reads the data around the function, which `unscoped_step` has in place of a scope."""
     is_for_gate: bool = False
     """The call has no function, so that only a destination can make its write."""
 
@@ -94,7 +92,7 @@ def digests_in(metadata: object) -> dict[str, str]:
 
 
 def main_digest(digests: Mapping[str, str], name: str) -> str | None:
-    """A digest without what follows it: a mark or older settings after a dash, or settings."""
+    """A digest without what follows it: a mark after a dash, or what older SDKs added."""
     return re.split("[-.]", str(digests.get(name, "")))[0] or None
 
 

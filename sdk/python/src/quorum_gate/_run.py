@@ -15,7 +15,6 @@ from ._attempt import Attempt, Recorded
 from ._calls import altered, steps, tracing
 from ._context import with_surrounding
 from ._failures import NONE_DECLARED, Failures, describe_error
-from ._inference import uncompared
 from ._json import encode, same
 from ._lease import ARGUMENTS_CHANGED, RETRYABLE, Lease, Report, log
 from ._origin import changed
@@ -50,8 +49,8 @@ class Write:
     """What the adapter and the gate declare, in addition to the call."""
     read_again: Callable[[Call], Call | None] | None = None
     """Gives the call with its arguments as `perform` left them, if it can have changed them."""
-    find_moved: Callable[[], str | None] = lambda: None
-    """Names what decides where it writes and has changed since the call was made, if anything."""
+    has_moved: Callable[[], bool] = lambda: False
+    """Whether its scope has changed since the call was made."""
     give_back: Callable[[Any], Any] = lambda result: result
     """Applies the changes of `perform` to the caller's objects, and puts those into its result."""
     find_change: Callable[[], Change | None] = lambda: None
@@ -103,7 +102,6 @@ def _carry_out(run: _Run, write: Write) -> Any:
         begun = _io.block_on(run.attempt.begin())
         if not isinstance(begun, Lease):
             return run.without_write(begun)
-        run.warn_if_unconfirmed()
         try:
             approved = run.approved(begun)
             with run.writing(approved), run_span(begun.order):
@@ -126,7 +124,6 @@ async def _carry_out_async(run: _Run, write: Write) -> Any:
         begun = await _io.wait_on(run.attempt.begin())
         if not isinstance(begun, Lease):
             return run.without_write(begun)
-        run.warn_if_unconfirmed()
         try:
             approved = run.approved(begun)
             with run.writing(approved), run_span(begun.order):
@@ -174,8 +171,8 @@ class _Run:
     def __init__(self, api: Callable[[], Api], call: Call, write: Write) -> None:
         self._call = snapshot(call)
         self._position = steps.take_position(self._call)
-        if self._position is not None and self._position.step is not None:
-            origin = changed(self._call.origin, step=self._position.step.name)
+        if self._position is not None and (step := self._position.step) is not None:
+            origin = changed(self._call.origin, step=step.name, unscoped_step=step.unscoped_name)
             self._call = changed(self._call, origin=origin)
         self._api = api
         self._write = write
@@ -216,13 +213,8 @@ class _Run:
         return is_new and self.attempt.phase in ("claimed", "succeeded", "in_doubt")
 
     def _refuse_stale_replay(self) -> None:
-        step = self._call.origin.step
-        if step is not None and self.attempt.intent and self.attempt.is_earlier:
-            steps.refuse_stale_replay(step, self._call, self.attempt.intent)
-
-    def warn_if_unconfirmed(self) -> None:
-        if self.attempt.unconfirmed:
-            uncompared.warn(self._call.action, self.attempt.unconfirmed)
+        if self._call.origin.step is not None and self.attempt.intent and self.attempt.is_earlier:
+            steps.refuse_stale_replay(self._call, self.attempt.intent)
 
     def attributes(self) -> dict[str, str | None]:
         """What the call's span says about it."""
@@ -258,7 +250,6 @@ class _Run:
         if isinstance(begun, Simulation):
             return begun.for_model if self._call.hold in TELLING else begun
         self._refuse_stale_replay()
-        self.warn_if_unconfirmed()
         if begun.is_replay:
             log.info("%s was carried out earlier; the call returns its result", begun.intent.id)
         if begun.intent.revision > 1:
@@ -295,14 +286,11 @@ class _Run:
 
     def _refuse_if_moved(self) -> None:
         try:
-            name = self._write.find_moved()
+            has_moved = self._write.has_moved()
         except Exception as error:
             raise NotDone(f"where the call writes can no longer be read: {error}") from error
-        if name is not None:
-            raise NotDone(
-                f"{name} changed while the call was held, so the approval is for another target. "
-                "Set scope= if this value does not decide where it writes"
-            )
+        if has_moved:
+            raise NotDone("the scope changed during the hold, so the approval is for another place")
 
     def writing(self, approved: dict[str, Any]) -> AbstractContextManager[None]:
         gate = self._write.permit_for

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequence
 
-from ._origin import digests_in, main_digest
+from ._origin import digests_in
 from ._recent import Recent
 from .errors import Refused
 from .models import Intent
@@ -36,31 +36,35 @@ class Twins:
         self, resource: str, action: str | None, mark: str, among: Sequence[Intent] | None
     ) -> list[Intent]:
         """Those with this mark that are being written or in doubt."""
+
+        def fits(digests: Mapping[str, str]) -> bool:
+            return digests.get("twin") == mark
+
         # In the order of an intent's life, so that none slips through between the lists.
         return [
             row
             for phase in ("claimed", "in_doubt")
-            async for row in self.marked(resource, action, ("twin", mark), phase, among)
+            async for row in self.marked(resource, action, fits, phase, among)
         ]
 
     async def marked(
         self,
         resource: str,
         action: str | None,
-        digest: tuple[str, str | None],
+        fits: Callable[[Mapping[str, str]], bool],
         phase: str | None,
         among: Sequence[Intent] | None,
     ) -> AsyncGenerator[Intent, None]:
-        """Those in a phase that have a digest with this name and value.
+        """Those in a phase whose digests pass the test.
 
         Without a phase, the newest are searched. Without `among`, the agent's intents are listed.
         """
-        (name, mark), listed = digest, 0
+        listed = 0
         async for row in self._intents(phase=phase) if among is None else _in_phase(among, phase):
             if phase is None and (listed := listed + 1) > _NEWEST_MAX:
                 return
             is_alike = (row.raw.get("resource"), row.raw.get("action")) == (resource, action)
-            if is_alike and main_digest(await self._digests_of(row.id), name) == mark:
+            if is_alike and fits(await self._digests_of(row.id)):
                 yield row
 
     async def _digests_of(self, intent_id: str) -> dict[str, str]:

@@ -13,7 +13,7 @@ from typing import Any, Literal
 from ._context import Context, check_context, merge
 from ._failures import NONE_DECLARED, ErrorTypes, Failures, ResultTest
 from ._origin import Origin, changed
-from ._settings import check_key_lifetime, check_seconds
+from ._settings import check_key_lifetime, check_seconds, default_key_lifetime, seconds_in
 from ._transport import header_key
 from ._values.fields import Path, generated_paths
 from .errors import Misconfigured
@@ -38,8 +38,8 @@ class Call:
             gets only a digest, keyed with the API key.
         key: names the call across retries and restarts, within all of the above and the agent.
             A repeat gets the first one's outcome. Any text.
-        key_lifetime: how long the key lasts after the call has ended, from the default `24h` to
-            `90d`.
+        key_lifetime: how long the key lasts after the call has ended, from `24h` to `90d`.
+            Default: `30d`, or twice `expires_in` if that is longer.
         hold: what a held call does. `wait` for the decision; `raise` `Held`; or `tell`, which
             returns the `for_model` text of `Held`, and of every other `GateError`.
             `wait_or_tell` waits like `wait`, and returns errors as text like `tell`.
@@ -120,6 +120,19 @@ class Call:
     def has_own_key(self) -> bool:
         """Whether the program gave it a key, rather than an adapter."""
         return self.key is not None and not self.origin.is_tool_call
+
+    @property
+    def has_scope(self) -> bool:
+        """Whether its guard or its adapter states a scope that is not empty."""
+        return bool(self.scope or self.origin.stated_scope)
+
+    @property
+    def asked_key_lifetime(self) -> str:
+        """A program can shorten only a key of its own, since a resume depends on the others."""
+        default = default_key_lifetime(self.expires_in)
+        stated = self.key_lifetime or default
+        is_shorter = (seconds_in(stated) or 0) < (seconds_in(default) or 0)
+        return default if is_shorter and not self.has_own_key else stated
 
     @property
     def idempotency_key(self) -> str | None:

@@ -75,8 +75,8 @@ class BaseGate:
             Default: `QGATE_ENDPOINT`, else `http://127.0.0.1:4000`.
         api_key: default: `QGATE_API_KEY`. If that is not set yet, the environment is read again
             at the first request.
-        require_scope: whether every guard and adapter must state its `scope`, if its function is a
-            method or a closure, or gets more than its payload. Then no scope is inferred.
+        require_scope: whether a guard or an adapter must state its `scope` if it has a key, or
+            gets more than its payload. False says that the program has one tenant.
         timeout: seconds for one request, with all its retries. Default: 15, or 45 in an election.
         max_outage: seconds for which calls keep waiting for a decision while no node answers.
         ssl_context: for https. Default: trusts the CAs in `QGATE_CA_FILE`, else the system's.
@@ -86,15 +86,12 @@ class BaseGate:
         not_done, atomic, not_done_if: as in `Call`, for every write that this client runs.
     """
 
-    # A client that an earlier release has pickled lacks it.
-    _requires_scope = False
-
     def __init__(
         self,
         endpoint: str | Sequence[str] | None = None,
         api_key: str | None = None,
         *,
-        require_scope: bool = False,
+        require_scope: bool = True,
         timeout: float | None = None,
         max_outage: float = 300,
         ssl_context: ssl.SSLContext | None = None,
@@ -195,9 +192,8 @@ class BaseGate:
                 function runs only if they still map to what was approved.
             exclude: parameters that stay out of the payload. `self`, `cls` and the context objects
                 of agent frameworks always do.
-            scope: where the write goes, given like `key`: `"{self.region}"`. Without it, the SDK
-                infers a scope from `self`, excluded arguments and the closure, unless the client
-                has `require_scope`.
+            scope: where the write goes, given like `key`: `"{self.region}"`. A guard needs it if it
+                has a `key`, or if its function gets more than the payload, as a method does.
             action: the name that reviewers see, and that keys belong to. Default: the function's,
                 with its module. Set it to keep open calls and keys across a renaming.
             context: your claim about the call for rules and reviewers, which may differ in a retry:
@@ -286,8 +282,8 @@ class BaseGate:
         To withdraw a call, use `cancel`.
 
         `scope` is the text of the call's stated scope. Unless the intent is known to have it, this
-        raises `Misconfigured` and the intent keeps its approval. `require_scope` makes it required
-        for a call that had one.
+        raises `Misconfigured` and the intent keeps its approval. Only a client with
+        `require_scope=False` may leave it out for a call that had one.
         """
         return self.run(_io.block_on(self._resumed(intent_id, resource, scope)), perform)
 

@@ -5,20 +5,19 @@ from __future__ import annotations
 import functools
 import hashlib
 import inspect
-import warnings
+import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any, Protocol
 
-from . import _inference, _run
+from . import _run, _scopes
 from ._api import Api
 from ._calls import renamed
-from ._calls.earlier import is_repeated_by_caller
 from ._context import Context, ContextSource, read_context
 from ._failures import Failures
 from ._json import encode, same
-from ._origin import Origin, changed, data_of, name_of
+from ._origin import Origin, changed, name_of
 from ._runs import current_run
 from ._values.handover import Handover
 from ._values.parameters import Parameters, Snapshot
@@ -28,6 +27,9 @@ from .errors import GateError, Misconfigured, NotDone
 from .undo import Capture, Undo
 
 _ATTRIBUTE = "__quorum_gate_guard__"
+_CREDENTIAL = re.compile(
+    r"(token|secret|password|credentials?|authorization|(api|access|secret|private).?key)$", re.I
+)
 
 
 class Client(Protocol):
@@ -96,12 +98,12 @@ class Guard:
         self.context_names = _names(context, function) if self._context is None else []
         excluded = [exclude] if isinstance(exclude, str) else exclude
         self._parameters = Parameters(function, [*excluded, *self.context_names])
-        self._inference = None
+        self._surroundings = _scopes.Surroundings(function, self._parameters)
         if scope is None and gate._requires_scope:
-            _inference.refuse_surroundings(self.template.action, function)
-            _inference.refuse_hidden(self.template.action, dict.fromkeys(excluded))
-        elif scope is None:
-            self._inference = _inference.Inference(function, self._parameters)
+            if key is not None:
+                raise _scopes.scope_needed(self.template.action, "has a key")
+            _scopes.refuse_surroundings(self.template.action, function)
+            _scopes.refuse_hidden(self.template.action, dict.fromkeys(excluded))
         self.is_async = _is_async(function)
         if not isinstance(copy_arguments, bool | None):
             raise Misconfigured("copy_arguments must be True or False")
@@ -112,7 +114,7 @@ class Guard:
             raise Misconfigured("a function that is not async cannot have an async read")
         self.undo = undo
         if payload is None:
-            _warn_of_credentials(function, excluded)
+            _refuse_credentials(function, excluded)
 
     @property
     def undo_name(self) -> str:
@@ -170,7 +172,7 @@ class Guard:
             self._parameters.result,
             failures=options.failures.within(self.gate._failures),
             read_again=invocation.read_again,
-            find_moved=invocation.find_moved,
+            has_moved=invocation.has_moved,
             give_back=invocation.handover.give_back,
             find_change=invocation.handover.find_change,
             capture=invocation.capture,
@@ -252,45 +254,41 @@ class _Invocation:
         hidden = self._named if snapshot is None else guard._parameters.hidden(snapshot)
         if isinstance(guard._key, str) and not hidden:
             origin = changed(origin, is_key_in_payload=True)
-        if run := current_run(_inference.conversation_in(guard._parameters, hidden)):
+        if run := current_run(guard._parameters.conversation_in(hidden)):
             call = changed(call, run=run)
-        if guard._scope is None:
-            hidden = {n: value for n, value in hidden.items() if n not in guard.context_names}
-            self.call = changed(call, origin=self._inferred(call, origin, hidden))
-        else:
+        hidden = {n: value for n, value in hidden.items() if n not in guard.context_names}
+        if guard._scope is not None:
             text = _filled("scope", guard._scope, self._named, self._args, self._kwargs)
-            origin = changed(
-                origin, owner=(), run=(), settings={}, uncompared={}, fields=frozenset()
-            )
-            stated_scope = text or origin.stated_scope or ""
-            origin = changed(origin, ignored_settings={}, stated_scope=stated_scope)
-            self.call = replace(call, scope=text, origin=origin)
+            call, origin = replace(call, scope=text), changed(origin, owner=(), run=())
+        elif guard.gate._requires_scope:
+            self.call = changed(call, origin=origin)
+            self._require_scope(hidden)
+            return self.call
+        origin = changed(
+            origin,
+            stated_scope=call.scope or origin.stated_scope or "",
+            surroundings=functools.partial(guard._surroundings.data, hidden),
+        )
+        self.call = changed(call, origin=origin)
         return self.call
 
-    def _inferred(self, call: Call, origin: Origin, hidden: dict[str, Any]) -> Origin:
-        inference, parameters = self._guard._inference, self._guard._parameters
-        own = {n: value for n, value in hidden.items() if not parameters.is_injected(n, value)}
-        if inference is None:
+    def _require_scope(self, hidden: dict[str, Any]) -> None:
+        call, is_injected = self.call, self._guard._parameters.is_injected
+        if call.has_own_key:
+            raise _scopes.scope_needed(call.action, "has a key from call_options")
+        if call.origin.is_tool_call:
             # An adapter answers for what its framework passes.
-            _inference.refuse_hidden(call.action, own if origin.is_tool_call else hidden)
-            return origin
-        self._objects = {n: one for n, one in own.items() if self.snapshot or not data_of(one)}
-        self._read = inference.read(self._objects)
-        is_repeated = is_repeated_by_caller(call)
-        return inference.complete(
-            origin, hidden, self._read, has_key=bool(call.key), is_repeated=is_repeated
-        )
+            hidden = {n: value for n, value in hidden.items() if not is_injected(n, value)}
+        _scopes.refuse_hidden(call.action, hidden)
 
-    def find_moved(self) -> str | None:
+    def has_moved(self) -> bool:
         guard, snapshot, args, kwargs = self._guard, self.snapshot, self._args, self._kwargs
-        if guard._inference is not None:
-            return guard._inference.find_moved(self.call.action, self._objects, self._read)
         if guard._scope is None:
-            return None
+            return False
         if snapshot is not None and snapshot.changed_names():
             args, kwargs = guard._parameters.arguments(snapshot, snapshot.payload, None, ())
         text = _filled("scope", guard._scope, guard._parameters.bind(args, kwargs)[0], args, kwargs)
-        return None if text == self.call.scope else "the scope"
+        return bool(text != self.call.scope)
 
     def perform(self, approved: dict[str, Any]) -> Any:
         guard, options = self._guard, current_scope()
@@ -319,14 +317,13 @@ def _named(template: Call, function: Callable[..., Any]) -> Call:
     return replace(template, action=action, origin=Origin(function=name))
 
 
-def _warn_of_credentials(function: Callable[..., Any], excluded: Collection[str]) -> None:
+def _refuse_credentials(function: Callable[..., Any], excluded: Collection[str]) -> None:
     for name, parameter in inspect.signature(function).parameters.items():
         has_value = isinstance(parameter.default, str | bytes | tuple | dict) and parameter.default
-        if has_value and _inference.CREDENTIAL.search(name) and name not in excluded:
-            warnings.warn(
-                f"the default of {name} is sent to the gate, where reviewers can read it. If it is "
-                f'a credential, pass exclude=["{name}"] to the guard',
-                stacklevel=4,
+        if has_value and _CREDENTIAL.search(name) and name not in excluded:
+            raise Misconfigured(
+                f"the default of {name} would be sent to the gate, where reviewers can read it. If "
+                f'it is a credential, pass exclude=["{name}"] to the guard, else remove the default'
             )
 
 

@@ -1,7 +1,8 @@
 """The forms in which a call may have been submitted before, though it looks different now.
 
 Invariant: a form differs from its call only in generated values, in what its own write changed,
-and in digests that do not contradict those of the call.
+and in digests that do not contradict those of the call. A call with a scope never takes the form
+of one without.
 """
 
 from __future__ import annotations
@@ -12,10 +13,10 @@ from typing import Any
 
 from .._api import Api
 from .._json import same
-from .._origin import changed, digests_in, main_digest, seal
+from .._origin import MEMBER, changed, digests_in, main_digest, seal
 from .._values.fields import with_values_of
-from ..call import TELLING, WAITING, Call
-from ..errors import InDoubt, Misconfigured
+from ..call import TELLING, Call
+from ..errors import GateError, InDoubt, Misconfigured
 from ..models import Intent
 from . import altered, kept
 from .settling import settled
@@ -26,8 +27,6 @@ _OPEN_PHASES = ("held", "allowed", "claimed", "in_doubt")
 _PART_LENGTH = 8
 _MARK_LENGTH = 2 * _PART_LENGTH
 _NO_SCOPE = "none"
-_PARTS_MAX = 512
-_RELEASED_PARTS_MAX = 64
 
 
 @dataclass(frozen=True)
@@ -36,31 +35,17 @@ class Form:
 
     payload: Any
     digests: Mapping[str, str]
-    released: Sequence[Form] = field(default=(), compare=False)
-    """The other forms that releases f03a59e and ed34ae8 gave the same call."""
-    lasting: str | None = field(default=None, compare=False)
-    """Its `Gate-Call-Metadata`, if that is not the call's own."""
-
-    @property
-    def settings(self) -> set[str] | None:
-        """A short digest of each setting. Those of earlier versions cannot be compared."""
-        _, dot, parts = self.digests.get("origin", self.digests.get("place", "")).partition(".")
-        starts = range(0, len(parts), _PART_LENGTH)
-        return {parts[at : at + _PART_LENGTH] for at in starts} if dot else None
-
-    def has_settings_of(self, own: Form) -> bool:
-        """A client that connects on first use gains settings without becoming another client."""
-        theirs, ours = self.settings or set(), own.settings or set()
-        is_released = any(theirs == form.settings for form in own.released)
-        return theirs <= ours or ours <= theirs or is_released
+    is_unscoped: bool = field(default=False, compare=False)
+    """Whether it is the form of the call before the program stated a scope."""
 
     def agrees_with(self, own: Form, any_owner: bool = False) -> bool:
         """Whether no digest says that this is another call than `own`."""
         names = {"secrets"} if any_owner else {"secrets", "owner", "place"}
         pairs = {n: {main_digest(self.digests, n), main_digest(own.digests, n)} for n in names}
-        if self.settings is None:
+        # Older SDKs sent other things under these names, and no dot.
+        if "." not in self.digests.get("origin", self.digests.get("place", "")):
             pairs = {name: pair - {None} for name, pair in pairs.items() if name != "place"}
-        return all(len(pair) <= 1 for pair in pairs.values()) and self.has_settings_of(own)
+        return all(len(pair) <= 1 for pair in pairs.values())
 
 
 def origin_digest(secret: str, call: Call) -> str | None:
@@ -77,12 +62,47 @@ def scope_mark(secret: str, scope: str) -> str:
     return seal(secret, "API key")[:_PART_LENGTH] + seal(secret, "scope", scope)[:_MARK_LENGTH]
 
 
+def is_marked(digests: Mapping[str, str]) -> bool:
+    """False for a call without a key, and for one whose scope release 0.3.0 would have inferred."""
+    return "-" in str(digests.get("origin", ""))
+
+
 def has_marked_scope(secret: str, digests: Mapping[str, str], scope: str) -> bool | None:
     """None if the origin has no mark, or one that was made with another API key."""
     mark = str(digests.get("origin", "")).partition(".")[0].partition("-")[2]
     if mark == _NO_SCOPE or mark.startswith(seal(secret, "API key")[:_PART_LENGTH]):
         return mark == scope_mark(secret, scope)
     return None
+
+
+def unscoped_calls(call: Call) -> list[Call]:
+    """What the call was before its guard, its adapter or both stated a scope."""
+    origin, found = call.origin, [call]
+    if origin.unscoped_known is not None:
+        # The further calls of a guarded tool have a number after the adapter's key.
+        key = origin.unscoped_key and origin.unscoped_key + "".join(f"{call.key}".partition("#")[1:])
+        bare = changed(origin, known=origin.unscoped_known, unscoped_known=None)
+        found.append(changed(call, key=key or call.key, origin=bare))
+    if call.scope or origin.step != origin.unscoped_step:
+        step = origin.unscoped_step
+        found += [changed(one, scope="", origin=changed(one.origin, step=step)) for one in found]
+    return found[1:]
+
+
+def scope_was_added(call: Call, intent: Intent | None) -> GateError:
+    """`intent` is that of the call without a scope, if it is known."""
+    if call.has_own_key:
+        otherwise = "give this call a new key"
+    elif intent is not None and intent.phase in _OPEN_PHASES:
+        otherwise = "finish or cancel that call first"
+    else:
+        otherwise = "start a new run"
+    detail = (
+        f"the call of {call.action} was not run, because it may repeat a call that was made "
+        "without a scope, perhaps for another tenant. If it does, make it without scope= on a "
+        f"Gate(require_scope=False), which continues that call. If it does not, {otherwise}"
+    )
+    return Misconfigured(detail) if intent is None else intent.explain(Misconfigured, detail)
 
 
 def repeated_phases(call: Call) -> list[str]:
@@ -98,7 +118,7 @@ def repeated_phases(call: Call) -> list[str]:
 def may_miss_join(call: Call) -> bool:
     """Whether its digests may keep the gate from joining it to an open call that it repeats."""
     origin = call.origin
-    may_differ = any((origin.is_tool_call, origin.settings, origin.secrets, origin.fields))
+    may_differ = any((origin.is_tool_call, origin.secrets, call.scope, origin.stated_scope == ""))
     return call.join is not False and not call.has_own_key and may_differ
 
 
@@ -108,10 +128,13 @@ async def first_form(api: Api, call: Call, twins: Sequence[Intent] | None) -> Fo
     phases = _OPEN_PHASES if may_miss_join(call) else repeated
     if not phases:
         return own
+    unscoped = []
     async for intent, form in _matches(api, call, phases, twins):
         is_equal, agrees = same(form.payload, own.payload), form.agrees_with(own)
-        if intent.phase == "claimed" and is_equal and not agrees and not kept.is_kept(intent.id):
-            # Its process may have died, and this may be the retry, with new objects around it.
+        is_foreign = form.is_unscoped and call.has_scope
+        may_be_other = is_equal and (is_foreign or not agrees)
+        if intent.phase == "claimed" and may_be_other and not kept.is_kept(intent.id):
+            # Its process may have died, and this may be the retry.
             intent = await settled(api, intent, call.timeout)
             if intent.phase == "claimed":
                 raise intent.explain(InDoubt, "an equal call, which this may repeat, is running")
@@ -120,8 +143,14 @@ async def first_form(api: Api, call: Call, twins: Sequence[Intent] | None) -> Fo
         else:
             # What policy allowed at once is about to be written by its own caller.
             is_repeat = agrees and (is_equal or (intent.was_held and intent.phase in repeated))
-        if is_repeat:
+        if is_repeat and not is_foreign:
             return form
+        if is_repeat and intent.phase in _OPEN_PHASES:
+            unscoped.append(intent)
+    if unscoped and unscoped[-1].phase == "in_doubt":
+        raise unscoped[-1].explain(InDoubt, "an equal call without a scope has no outcome")
+    if unscoped:
+        raise scope_was_added(call, unscoped[-1])
     return own
 
 
@@ -130,80 +159,18 @@ async def other_forms(api: Api, call: Call) -> AsyncIterator[Form]:
     own, origin = own_form(api, call), call.origin
     for original in altered.originals(api, call):
         yield own_form(api, original)
-    for released in own.released:
-        yield released
-    # The first version of the SDK sent only these.
-    first = {n: digest for n in ("origin", "twin") if (digest := main_digest(own.digests, n))}
-    if first != own.digests:
-        yield Form(own.payload, first)
+    if (unmarked := origin_digests(api.transport.settings.api_key, call)) != own.digests:
+        yield Form(own.payload, unmarked)
     is_resumed = origin.is_tool_call and origin.has_unique_key
-    elsewhere = None
+    unscoped = None
     async for intent, form in _matches(api, call, _ALL_PHASES):
+        if form.is_unscoped and call.has_scope:
+            unscoped = unscoped or intent
         # A call that wrote nothing has neither an approval nor a result to give away.
-        if form.agrees_with(own, any_owner=is_resumed) or intent.raw.get("effect") == "none":
+        elif form.agrees_with(own, any_owner=is_resumed) or intent.raw.get("effect") == "none":
             yield form
-        elif is_resumed and not form.has_settings_of(own):
-            elsewhere = elsewhere or (intent, form)
-    if elsewhere is not None:
-        intent, form = elsewhere
-        parts = _parts(api.transport.settings.api_key, origin.settings)
-        names = [name for name, part in parts.items() if part not in (form.settings or ())]
-        raise intent.explain(
-            Misconfigured,
-            f"the call of {call.action} was not run, because it was made with a tool that was "
-            f"built for another place or person (it differs in: {', '.join(names)}). "
-            "Resume the run with that tool. If both write to the same place, set scope= on the "
-            "adapter for future runs",
-        )
-
-
-async def forms_with_other_objects(api: Api, call: Call) -> AsyncIterator[Form]:
-    """The forms of earlier calls that may differ from this one in their objects and settings."""
-    own = own_form(api, call)
-    name = "twin" if "twin" in own.digests else "origin"
-    digest = (name, main_digest(own.digests, name))
-    for phase in _ALL_PHASES:
-        async for row in api.twins.marked(call.resource, call.action, digest, phase, None):
-            yield Form(own.payload, digests_in((await api.intent(row.id)).raw.get("metadata")))
-
-
-async def unused_approval(api: Api, call: Call, own: Form, twins: Sequence[Intent] | None) -> str:
-    """Advice if an equal call with another inferred scope is approved. Raises if they look alike.
-
-    Otherwise a program that builds new objects for each attempt would ask for approvals forever.
-    """
-    if not is_repeated_by_caller(call) or not (call.origin.presumed or call.origin.settings):
-        return ""
-    name = "twin" if "twin" in own.digests else "origin"
-    digest, approved = (name, main_digest(own.digests, name)), []
-    for phase in ("held", "allowed"):
-        async for row in api.twins.marked(call.resource, call.action, digest, phase, twins):
-            intent = await api.intent(row.id)
-            form = Form(await submitted_payload(api, intent), digests_in(intent.raw["metadata"]))
-            if form == own:
-                return ""
-            if intent.phase == "allowed" and intent.was_held and same(form.payload, own.payload):
-                approved.append((intent, form))
-    for intent, form in approved:
-        if not call.origin.is_tool_call and form.settings == own.settings and form.agrees_with(own):
-            raise intent.explain(
-                Misconfigured,
-                "an equal call is approved, but it was made with other objects, and the SDK cannot "
-                "tell whether they write to the same place. Say where the call writes, as "
-                'scope="{self.region}", or pass scope="" if that is always the same place',
-            )
-    return "".join(
-        f" (An equal call with other settings is approved, {intent.id}. If this call repeats it, "
-        "the program has to set scope=)"
-        for intent, _ in approved[:1]
-    )
-
-
-def is_repeated_by_caller(call: Call) -> bool:
-    """Whether only an equal call can use its approval, because it neither waits nor has a key."""
-    if call.join is False or call.key is not None:
-        return call.join is not False and call.origin.is_told
-    return call.hold not in WAITING or call.timeout is not None
+    if unscoped is not None and origin.is_tool_call:
+        raise scope_was_added(call, unscoped)
 
 
 async def ended_under_older_key(api: Api, call: Call) -> tuple[Intent, Form] | None:
@@ -227,7 +194,7 @@ async def unstarted(api: Api, call: Call) -> list[Intent]:
     """The intents of a call that are held or allowed, found without submitting it."""
     own = own_form(api, call)
     found = [match async for match in _matches(api, call, ("held", "allowed"))]
-    # The owner and the settings of a paused run may have changed since it made the call.
+    # The owner of a paused run may have changed since it made the call.
     secrets = own.digests.get("secrets")
     alike = [intent for intent, form in found if form.digests.get("secrets", secrets) == secrets]
     equal = [intent for intent, form in found if form.agrees_with(own)]
@@ -246,29 +213,25 @@ async def newest_intent(api: Api, call: Call) -> Intent | None:
 async def is_overtaken(api: Api, intent_id: str) -> bool:
     """Whether a later write with the same origin has succeeded."""
     raw = (await api.intent(intent_id)).raw
-    digest = ("origin", main_digest(digests_in(raw.get("metadata")), "origin"))
-    async for row in api.twins.marked(raw["resource"], raw.get("action"), digest, None, None):
+    origin = main_digest(digests_in(raw.get("metadata")), "origin")
+
+    def fits(digests: Mapping[str, str]) -> bool:
+        return main_digest(digests, "origin") == origin
+
+    async for row in api.twins.marked(raw["resource"], raw.get("action"), fits, None, None):
         if row.id == intent_id or row.phase == "succeeded":
             return row.id != intent_id
     return False
 
 
 def own_form(api: Api, call: Call) -> Form:
-    secret, origin = api.transport.settings.api_key, call.origin
+    secret = api.transport.settings.api_key
     digests = origin_digests(secret, call)
-    marked, released = _with_scope_mark(api, call, digests), []
-    settings = {**origin.settings, **origin.ignored_settings}
-    if origin.ignored_settings:
-        earlier = changed(call, origin=changed(origin, settings=settings))
-        of_f03a59e = _with_scope_mark(api, call, origin_digests(secret, earlier))
-        released.append(Form(call.arguments, of_f03a59e, lasting=lasting_digest(earlier)))
-    if origin.newer_settings or origin.ignored_settings or len(settings) > _RELEASED_PARTS_MAX:
-        settings = {n: one for n, one in settings.items() if n not in origin.newer_settings}
-        earlier = changed(call, origin=changed(origin, settings=settings))
-        released.append(Form(call.arguments, origin_digests(secret, earlier, _RELEASED_PARTS_MAX)))
-    elif marked != digests:
-        released.append(Form(call.arguments, digests))
-    return Form(call.arguments, marked, released)
+    if call.key is not None:
+        main, dot, _ = digests["origin"].partition(".")
+        mark = scope_mark(secret, call.scope or call.origin.stated_scope or "")
+        digests["origin"] = f"{main}-{mark}{dot}"
+    return Form(call.arguments, digests)
 
 
 def lasting_digest(call: Call) -> str:
@@ -276,52 +239,53 @@ def lasting_digest(call: Call) -> str:
     return seal("", call.metadata, origin_digests("", call))
 
 
-def _with_scope_mark(api: Api, call: Call, digests: dict[str, str]) -> dict[str, str]:
-    """`Gate-Call-Metadata` lacks the mark, since the keys of release ed34ae8 are bound to it."""
-    settings, scope = api.transport.settings, call.scope or call.origin.stated_scope
-    if call.key is None or (scope is None and not settings.requires_scope):
-        return digests
-    main, dot, parts = digests["origin"].partition(".")
-    return digests | {"origin": f"{main}-{scope_mark(settings.api_key, scope or '')}{dot}{parts}"}
-
-
-def origin_digests(secret: str, call: Call, parts_max: int = _PARTS_MAX) -> dict[str, str]:
+def origin_digests(secret: str, call: Call) -> dict[str, str]:
+    """The call's digests without the mark of its scope."""
     origin = call.origin
     parts = {"owner": origin.owner, "place": origin.run, "secrets": origin.secrets}
-    digests = dict.fromkeys(sorted(origin.fields), "-")
-    digests |= {name: seal(secret, part) for name, part in parts.items() if part}
-    text = origin_digest(secret, call) or ""
-    if origin.settings or origin.owner:
-        text += "." + "".join(_parts(secret, origin.settings, parts_max).values())
-    if text:
-        # A further member would change the intent's kind.
-        digests["place" if text.startswith(".") and origin.fields else "origin"] = text
-    # Under a key of its own, a retry from another origin is refused by the gate.
-    if origin.presumed and not call.has_own_key:
-        digests["twin"] = seal(secret, call.scope, origin.known, call.trigger, call.arguments)
+    digests = {name: seal(secret, part) for name, part in parts.items() if part}
+    if text := origin_digest(secret, call):
+        digests["origin"] = f"{text}." if origin.owner else text
+    if origin.presumed:
+        digests["twin"] = _twin_digest(secret, call)
     return digests
 
 
-def _parts(secret: str, settings: Mapping[str, Any], limit: int = _PARTS_MAX) -> dict[str, str]:
-    """Settings beyond the limit share one part, and so have to be equal."""
-    items = sorted(settings.items())
-    if rest := items[limit:]:
-        items[limit:] = [("other settings", rest)]
-    return {name: seal(secret, name, value)[:_PART_LENGTH] for name, value in items}
+def _twin_digest(secret: str, call: Call) -> str:
+    return seal(secret, call.scope, call.origin.known, call.trigger, call.arguments)
 
 
 async def _matches(
     api: Api, call: Call, phases: Sequence[str | None], twins: Sequence[Intent] | None = None
 ) -> AsyncIterator[tuple[Intent, Form]]:
-    digest = origin_digest(api.transport.settings.api_key, call)
+    """The intents of the call, and those that it may have had before it stated a scope."""
+    secret, unscoped = api.transport.settings.api_key, unscoped_calls(call)
+    own = origin_digest(secret, call)
+    origins = {own, *(origin_digest(secret, one) for one in unscoped)}
+    # Release 0.3.0 put an inferred scope into the origin, but not into the digest of twins.
+    twin_digests = {_twin_digest(secret, one) for one in (call, *unscoped)}
+
+    def is_inferred(digests: Mapping[str, str]) -> bool:
+        if is_marked(digests):
+            return False
+        if call.origin.is_tool_call:
+            return digests.get("twin") in twin_digests
+        return call.has_own_key or "twin" in digests
+
+    def fits(digests: Mapping[str, str]) -> bool:
+        return main_digest(digests, "origin") in origins or is_inferred(digests)
+
     for phase in phases:
-        rows = api.twins.marked(call.resource, call.action, ("origin", digest), phase, twins)
-        async for row in rows:
+        async for row in api.twins.marked(call.resource, call.action, fits, phase, twins):
             intent = await api.intent(row.id)
-            submitted = await submitted_payload(api, intent)
+            metadata, submitted = intent.raw.get("metadata"), await submitted_payload(api, intent)
             payload = with_values_of(submitted, call.arguments, call.origin.generated)
-            if intent.raw.get("trigger") == call.trigger and same(payload, submitted):
-                yield intent, Form(payload, digests_in(intent.raw.get("metadata")))
+            digests = digests_in(metadata)
+            stated = {name: one for name, one in (metadata or {}).items() if name != MEMBER}
+            is_own = main_digest(digests, "origin") == own
+            is_equal = intent.raw.get("trigger") == call.trigger and same(payload, submitted)
+            if is_equal and (is_own or same(stated, call.metadata or {})):
+                yield intent, Form(payload, digests, is_unscoped=not is_own)
 
 
 async def submitted_payload(api: Api, intent: Intent) -> Any:

@@ -8,6 +8,7 @@ submit again.
 from __future__ import annotations
 
 from .._api import Api
+from .._origin import seal
 from .._transport import random_key
 from ..call import Call
 from ..errors import Duplicate
@@ -24,6 +25,12 @@ _CALLER_MODE = "runner_exec"
 def call_name(call: Call) -> str | None:
     """What a retry has too, in any process and with any API key."""
     return call.origin.step or call.key
+
+
+def call_key(call: Call, suffix: str = "") -> str | None:
+    """The `Gate-Call-Key` of a call that has a name."""
+    key = call.idempotency_key or call_name(call)
+    return None if key is None else seal("", key, call.scope or None, suffix)
 
 
 def signature(call: Call, has_joined: bool) -> dict[str, str]:

@@ -19,6 +19,7 @@ from ..call import Call
 from ..errors import Unavailable
 from ..models import Intent
 from .submit import submit
+from .unscoped import under_known_key
 
 PREVIEW_SECONDS = 30.0
 _FIRST_POLL_SECONDS = 0.025
@@ -51,7 +52,8 @@ def patience(timeout: float | None) -> float:
 
 async def check(api: Api, call: Call) -> Intent:
     """Submits without claiming. The run that follows does not wait for a slow preview again."""
-    intent = await previewed(api, (await submit(api, call)).intent, patience(call.timeout))
+    found = await submit(api, await under_known_key(api, call))
+    intent = await previewed(api, found.intent, patience(call.timeout))
     if intent.awaits_preview:
         api.slow_previews[intent.id] = True
     return intent

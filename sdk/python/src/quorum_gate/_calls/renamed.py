@@ -129,7 +129,7 @@ async def _is_same_call(api: Api, call: Call, intent_id: str) -> bool:
     if not same(await submitted_payload(api, intent), call.arguments):
         return False
     # The same deploy may have brought a new API key, with which the digest cannot be compared.
-    is_implied = call.origin.is_key_in_payload and not (call.scope or call.origin.presumed)
+    is_implied = call.origin.is_key_in_payload and not call.scope
     return is_implied or theirs == origin_digest(api.transport.settings.api_key, call)
 
 
@@ -139,7 +139,7 @@ def _has_key(intent: Intent, call: Call) -> bool:
         return True
     # Python 3.10 does not read the Z.
     ended = datetime.fromisoformat(intent.raw["changed_at"].replace("Z", "+00:00")).timestamp()
-    return time.time() < ended + max(seconds_in(call.key_lifetime or "") or 0, KEY_SECONDS)
+    return time.time() < ended + max(seconds_in(call.asked_key_lifetime) or 0, KEY_SECONDS)
 
 
 def _is_guarded_here(action: str) -> bool:

@@ -39,15 +39,15 @@ def _check_scope(secret: str, intent: Intent, scope: str | None) -> None:
         return
     if scope is None:
         why = (
-            "it may have been submitted with a scope, and the gate has require_scope=True. Pass "
-            'the scope of the original call as scope=, or scope="" if it had none'
+            "it may have been submitted with a scope. Pass the scope of the original call as "
+            'scope=, or scope="" if it had none'
         )
     elif has_scope is False:
         why = "it was submitted with another scope. Pass the scope of the original call"
     else:
         why = (
-            "its scope cannot be confirmed. Either scope= is wrong, or the call had an inferred "
-            "scope, another API key or an older SDK"
+            "its scope cannot be confirmed. Either scope= is wrong, or the call had another API "
+            "key or an older SDK"
         )
         if not (intent.runs_on_approval or intent.awaits_preview):
             why += ". If scope= is right, make the original call again, which uses the approval"

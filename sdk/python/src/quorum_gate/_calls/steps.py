@@ -12,11 +12,11 @@ import inspect
 import sys
 import threading
 import weakref
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from .._inference import without_objects
 from .._json import canonical
 from ..call import Call, current_scope
 from ..errors import Held, Misconfigured
@@ -27,9 +27,9 @@ from .attempts import Attempts, Suspicion
 @dataclass
 class Step:
     name: str
+    unscoped_name: str
     resource: str
     action: str | None
-    settings: Mapping[str, Any]
     is_taken: bool = True
     """False after a call that did not succeed, so that its retry is the same step."""
     noted: Suspicion = Suspicion.NONE
@@ -51,6 +51,8 @@ class _Hold:
 class _TaskRun:
     steps: dict[str, list[Step]] = field(default_factory=dict)
     """By the digest of equal calls."""
+    unscoped_counts: Counter[str] = field(default_factory=Counter)
+    """How many steps have each digest without their scopes."""
     made: list[Step] = field(default_factory=list)
     """Those whose call has returned the result of a write, in that order."""
     actions: set[str | None] = field(default_factory=set)
@@ -127,9 +129,10 @@ def take_position(call: Call) -> Position | None:
     return Position(call, task, _own_step(call, config, task))
 
 
-def refuse_stale_replay(step: str, call: Call, intent: Intent) -> None:
+def refuse_stale_replay(call: Call, intent: Intent) -> None:
     """A node may undo its write before it fails or pauses, and then has to write again."""
-    if not call.replay and Attempts(_configurable()).may_have_reversed(step):
+    names = filter(None, {call.origin.step, call.origin.unscoped_step})
+    if not call.replay and any(map(Attempts(_configurable()).may_have_reversed, names)):
         raise intent.explain(
             Misconfigured,
             f"the call of {call.action} was not run. An unfinished attempt of its node made it, "
@@ -155,16 +158,20 @@ def _own_step(call: Call, config: Mapping[str, Any], task: _TaskRun) -> Step | N
         [str(config.get("thread_id")), config.get("checkpoint_ns")],
         [call.resource, call.trigger, call.action, call.arguments, call.metadata],
         [call.policy, call.record_count, call.expires_in, call.join],
-        [call.scope, origin.secrets, without_objects(origin.presumed)],
     ]
-    digest = hashlib.sha256(canonical(parts).encode()).hexdigest()
+    digest, unscoped = (
+        hashlib.sha256(canonical([*parts, [scope, origin.secrets, data]]).encode()).hexdigest()
+        for scope, data in [(call.scope, []), ("", origin.surroundings())]
+    )
     with _lock:
         steps = task.steps.setdefault(digest, [])
         for step in steps:
-            if not step.is_taken and step.settings == origin.settings:
+            if not step.is_taken:
                 step.is_taken = True
                 return step
-        steps.append(Step(f"{digest}-{len(steps)}", call.resource, call.action, origin.settings))
+        names = f"{digest}-{len(steps)}", f"{unscoped}-{task.unscoped_counts[unscoped]}"
+        task.unscoped_counts[unscoped] += 1
+        steps.append(Step(*names, call.resource, call.action))
         return steps[-1]
 
 

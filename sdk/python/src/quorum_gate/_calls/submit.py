@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any
 
 from .._api import Api
@@ -19,7 +19,7 @@ from .._origin import MEMBER, digests_in, seal
 from .._runs import run_headers
 from .._transport import header_key, random_key
 from ..call import Call
-from ..errors import InDoubt, KeyReused, Misconfigured, Refused, Unavailable
+from ..errors import InDoubt, KeyReused, Refused, Unavailable
 from ..models import OPEN_PHASES, Intent
 from . import altered, background, kept, renamed
 from .claims import Claim
@@ -27,15 +27,14 @@ from .earlier import (
     Form,
     ended_under_older_key,
     first_form,
-    forms_with_other_objects,
+    is_marked,
     lasting_digest,
     may_miss_join,
     other_forms,
     own_form,
     repeated_phases,
-    unused_approval,
 )
-from .ownership import belongs_to_another, call_name
+from .ownership import belongs_to_another, call_key, call_name
 from .settling import settled
 from .withdrawal import was_abandoned
 
@@ -51,12 +50,8 @@ class Submitted:
     payload: Any
     """As it was first submitted."""
     has_joined: bool = False
-    advice: str = ""
-    """For the message of `Held`."""
     is_earlier: bool = False
     """Whether the gate had the intent before this submit."""
-    is_foreign: bool = False
-    """Whether the call's step submitted it with other objects, so that the call must not use it."""
 
 
 async def submit(api: Api, call: Call, claim: Claim | None = None) -> Submitted:
@@ -92,7 +87,7 @@ def _step_asks_again(call: Call, found: Submitted) -> bool:
         return False
     was_refused = found.intent.phase in ("blocked", "rejected", "cancelled", "expired")
     has_failed = found.intent.phase == "failed" and found.intent.raw.get("effect") == "none"
-    return found.is_foreign or was_refused or has_failed
+    return was_refused or has_failed
 
 
 async def _is_retryable(api: Api, intent: Intent) -> bool:
@@ -114,6 +109,7 @@ class _Submit:
     key: str
     claim: Claim | None
     headers: Mapping[str, str]
+    key_lifetime: str | None = None
 
     @classmethod
     def under(
@@ -122,15 +118,17 @@ class _Submit:
         headers = run_headers(call.run)
         # These two headers outlast a rotation of the API key. The gate shows them to nobody.
         headers["Gate-Call-Metadata"] = lasting_digest(call)
-        if key is None:
+        if (lasting_key := call_key(call, suffix)) is None:
             return cls(api, call, random_key(), claim, headers)
-        headers["Gate-Call-Key"] = seal("", key, call.scope or None, suffix)
+        headers["Gate-Call-Key"] = lasting_key
         scope = seal(api.transport.settings.api_key, call.scope) if call.scope else ""
-        return cls(api, call, header_key(f"{key}{scope}{suffix}"), claim, headers)
+        sent = header_key(f"{key}{scope}{suffix}")
+        return cls(api, call, sent, claim, headers, call.asked_key_lifetime)
 
     async def in_any_form(self) -> Submitted:
         api, call, twins = self.api, self.call, None
-        if self._leaves_search_to_gate():
+        # With generated defaults, a repeat has another payload and so is no twin.
+        if may_miss_join(call) and not repeated_phases(call):
             try:
                 return await self._unless_twins(own_form(api, call))
             except KeyReused:
@@ -138,46 +136,16 @@ class _Submit:
             except Refused as error:
                 if error.code != "twins_open":
                     raise
-                twins = await api.twins.named_by(error) if self._may_be_retry() else None
+                twins = await api.twins.named_by(error)
                 await self._refuse_doubt_of_other_key(error.body)
         form = await first_form(api, call, twins)
-        advice = await unused_approval(api, call, form, twins)
         try:
-            return replace(await self._after_search(form, twins), advice=advice)
+            return await self._after_search(form, twins)
         except KeyReused:
             async for form in other_forms(api, call):
                 with suppress(KeyReused):
                     return await self._after_search(form, None)
-            if call.origin.step is None:
-                raise
-        return await self._step_with_other_objects()
-
-    async def _step_with_other_objects(self) -> Submitted:
-        """A resumed step may have new objects. It then gets the result, but not the approval."""
-        async for form in forms_with_other_objects(self.api, self.call):
-            with suppress(KeyReused):
-                found = await replace(self, claim=None)._after_search(form, None)
-                if found.intent.phase != "succeeded":
-                    return replace(found, is_foreign=True)
-                if form.agrees_with(own_form(self.api, self.call)):
-                    return found
-                break
-        raise Misconfigured(
-            f"the call of {self.call.action} was not run, because its node made an equal call "
-            "before the resume, and the SDK cannot tell whether both write to the same place. "
-            "Resume with the same objects, settings and API key, and set scope= for future runs"
-        )
-
-    def _leaves_search_to_gate(self) -> bool:
-        call = self.call
-        # With generated defaults, a repeat has another payload and so is no twin.
-        if call.join is False or call.has_own_key or repeated_phases(call):
-            return False
-        return self._may_be_retry() or bool(call.scope)
-
-    def _may_be_retry(self) -> bool:
-        """Whether it may repeat a call with the same API key and other digests."""
-        return bool(self.call.origin.presumed) or may_miss_join(self.call)
+            raise
 
     async def _unless_twins(self, form: Form) -> Submitted:
         found = await self._send_once_indexed(form)
@@ -215,13 +183,15 @@ class _Submit:
     async def _refuse_doubt_of_other_key(self, refusal: Mapping[str, Any]) -> None:
         """Digests that were made with another API key do not say whether it is another call."""
         origin = self.call.origin
-        may_differ = origin.presumed or origin.settings or origin.secrets or origin.owner
+        may_differ = origin.presumed or origin.secrets or origin.owner
         for twin_id in refusal.get("twins_of_other_keys", ()):
-            # Unless something may differ in a retry, the gate joins it by `Gate-Call-Metadata`.
-            if not may_differ and twin_id not in refusal.get("twins_without_call_metadata", ()):
-                continue
             twin = await self.api.intent(twin_id)
-            if digests_in(twin.raw.get("metadata")):
+            digests = digests_in(twin.raw.get("metadata"))
+            is_older = twin_id in refusal.get("twins_without_call_metadata", ()) or (
+                origin.is_tool_call and not is_marked(digests)
+            )
+            # Unless something may differ in a retry, the gate joins it by `Gate-Call-Metadata`.
+            if digests and (may_differ or is_older):
                 await self._refuse_if_unsettled(twin)
 
     async def _refuse_if_unsettled(self, twin: Intent) -> None:
@@ -243,11 +213,8 @@ class _Submit:
         if (metadata := self._metadata(form)) is not None:
             body["metadata"] = metadata
         body |= submit_members(call.action, call.expires_in, call.join is not False)
-        query = {"twins": "refuse" if refuse_twins else None, "key_lifetime": call.key_lifetime}
-        headers = self.headers
-        if form.lasting is not None:
-            headers = {**headers, "Gate-Call-Metadata": form.lasting}
-        answer = await self.api.send_submit(body, self.key, headers, query, self.claim)
+        query = {"twins": "refuse" if refuse_twins else None, "key_lifetime": self.key_lifetime}
+        answer = await self.api.send_submit(body, self.key, self.headers, query, self.claim)
         intent, is_earlier, has_joined = answer
         return Submitted(intent, form.payload, has_joined, is_earlier=is_earlier)
 

@@ -16,6 +16,7 @@ from typing import Any
 from .._json import SCALARS, encode, same
 from ..errors import Misconfigured, Unencodable
 from .fields import Path, keep_unset
+from .objects import token_of
 from .restore import MISSING, Mismatch, restore, with_first_values
 from .secrets import masked_in
 
@@ -36,6 +37,14 @@ _CONTEXTS = {
     "mcp": {"Context"},
     "pydantic_ai": {"RunContext"},
 }
+# The conversation or session in the contexts of Pydantic AI, LangGraph, OpenAI Agents and MCP.
+_CONVERSATIONS: tuple[Callable[[Any], Any], ...] = (
+    lambda context: context.conversation_id,
+    lambda context: context.execution_info.thread_id,
+    lambda context: context["configurable"]["thread_id"],
+    lambda context: token_of(context.usage),
+    lambda context: token_of(context.session),
+)
 
 
 @dataclass(frozen=True)
@@ -207,6 +216,11 @@ class Parameters:
         """Whether a framework supplies the argument."""
         return name in self._annotated or _is_framework_class(type(value))
 
+    def conversation_in(self, named: Mapping[str, Any]) -> str | None:
+        """The conversation that a framework's context among the arguments names."""
+        contexts = (one for name, one in named.items() if self.is_injected(name, one))
+        return next(filter(None, map(conversation_of, contexts)), None)
+
     def _is_default(self, name: str, value: object) -> bool:
         """Whether it is a default that is no data, and so the same for every call."""
         is_default = self._is_declared(name) and value is self._parameters[name].default
@@ -242,6 +256,14 @@ class Parameters:
         annotations = {name: parameter.annotation for name, parameter in self._parameters.items()}
         annotations["return"] = self._signature.return_annotation
         return {name: _resolve(annotation, namespace) for name, annotation in annotations.items()}
+
+
+def conversation_of(context: object) -> str | None:
+    for read in _CONVERSATIONS:
+        with suppress(AttributeError, LookupError, TypeError, ValueError, RuntimeError):
+            if (found := read(context)) is not None:
+                return str(found)
+    return None
 
 
 def _resolve(annotation: Any, namespace: dict[str, Any]) -> Any:

@@ -34,10 +34,6 @@ class _Entry:
     has_succeeded: bool = False
     is_running: bool = False
 
-    @property
-    def full_identity(self) -> list[object]:
-        return self.identity if self.round == 1 else [*self.identity, self.round]
-
 
 class History:
     """The gated calls of one attempt of an agent at its task.

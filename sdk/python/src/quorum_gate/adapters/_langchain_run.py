@@ -1,43 +1,28 @@
-"""The functions of a LangChain tool and the values of its run, from which a scope is inferred."""
+"""What a LangChain tool and its run have besides the arguments of a call."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import Any
 
-from langchain_core.tools import BaseTool
 from langgraph.prebuilt.tool_node import ToolCallRequest
 
-from .._inference import Settings, SettingsReader
-from .._origin import data_of
+from .._scopes import refuse_tool, scope_needed
 
 
-def bodies_of(tool: BaseTool | None) -> list[object]:
-    # A tool that is a class of its own implements `_run`, and perhaps `_arun`.
-    names = ("func", "coroutine") if hasattr(tool, "func") else ("_run", "_arun")
-    return [body for name in names if (body := getattr(tool, name, None))]
-
-
-def settings_of(request: ToolCallRequest) -> Settings:
+def require_scope(request: ToolCallRequest) -> None:
     """Any tool can read the run's values, with `get_config` and `get_runtime`."""
-    tool, context = request.tool, request.runtime.context
-    configurable = request.runtime.config.get("configurable") or {}
-    own = {k: v for k, v in configurable.items() if not str(k).startswith(("__", "checkpoint_"))}
-    found: Settings = {}
-    for body in bodies_of(tool):
-        found |= SettingsReader(body).read_in_run(configurable=own, context=context)
-    return found
-
-
-def context_data(request: ToolCallRequest) -> tuple[Any, ...]:
-    """The data in the run's context, if the tool takes the runtime."""
-    context, tool = request.runtime.context, request.tool
-    if context is None or tool is None:
-        return ()
-    fields = getattr(tool.get_input_schema(), "model_fields", {})
-    if not any(n == "runtime" or "Runtime" in str(f.annotation) for n, f in fields.items()):
-        return ()
-    return (data_of(context) or {n: data_of(v) for n, v in channels_of(context).items()},)
+    tool, name = request.tool, request.tool_call["name"]
+    # A tool that is a class of its own implements `_run`, and perhaps `_arun`.
+    members = ("func", "coroutine") if hasattr(tool, "func") else ("_run", "_arun")
+    bodies = [body for member in members if (body := getattr(tool, member, None))]
+    for body in bodies or [None]:
+        refuse_tool(name, body)
+    if request.runtime.context is not None:
+        raise scope_needed(name, "is called in a run with a context")
+    for key in request.runtime.config.get("configurable") or {}:
+        if key != "thread_id" and not str(key).startswith(("__", "checkpoint_")):
+            raise scope_needed(name, f"is called in a run with the configurable value {key}")
 
 
 def channels_of(state: object) -> Mapping[str, Any]:

@@ -25,7 +25,6 @@ from .. import _run
 from .._calls import withdrawal
 from .._context import Context, ContextSource, check_source, merge, names_in, read_context
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
-from .._inference import infers_for_tool, with_settings
 from .._json import canonical, encode, same
 from .._origin import Origin
 from .._runs import current_run, in_run
@@ -126,15 +125,10 @@ class Route:
             return None
         return Route(gate, template_of(target), None, contexts, failures.raised_by(function))
 
-    def infers_scope(
-        self, gate: BaseGate, name: str, functions: Sequence[object], scope: object
-    ) -> bool:
-        """For an adapter with this gate and `scope=`. Raises if the tool has to state its scope."""
-        requires_scope = gate._requires_scope or self.gate._requires_scope
-        if requires_scope and self.guard is not None and self.guard.has_scope:
-            return False
-        has_scope = scope is not None
-        return infers_for_tool(name, functions, has_scope=has_scope, requires_scope=requires_scope)
+    def needs_scope(self, gate: BaseGate, scope: object) -> bool:
+        """Whether a scope is required, but neither this adapter nor the tool's guard has one."""
+        has_scope = scope is not None or (self.guard is not None and self.guard.has_scope)
+        return not has_scope and (gate._requires_scope or self.gate._requires_scope)
 
     @property
     def labels(self) -> set[str]:
@@ -153,6 +147,7 @@ class ToolCall:
 
     It joins only calls of the tool `name` with an equal `origin`, which must survive a resume too.
     `find_generated` is needed if the payload has been validated since the model sent it.
+    `unscoped_identity` is needed if the adapter's scope is part of `identity`.
     """
 
     def __init__(
@@ -167,6 +162,7 @@ class ToolCall:
         find_generated: Callable[[Mapping[str, Any]], Iterable[Path]] | None = None,
         *,
         conversation: object,
+        unscoped_identity: Sequence[object] | None = None,
     ) -> None:
         self._route = route
         self._schema = schema
@@ -174,17 +170,20 @@ class ToolCall:
         self._find_generated = find_generated or partial(schema.generated, sent=payload)
         self._labels = {name: payload[name] for name in route.labels if name in payload}
         asked = {name: value for name, value in payload.items() if name not in self._labels}
+        unscoped = origin.unscoped_known
         self._call = replace(
             route.template,
             # A guard makes its own payload, and may leave out what is not JSON.
             arguments={} if route.guard else encode(asked, "arguments"),
-            key=hashlib.sha256(canonical(encode(identity, "arguments")).encode()).hexdigest(),
+            key=_key(identity),
             hold="wait" if hold in WAITING else "raise",
             action=name,
             run=current_run(conversation),
             origin=replace(
-                with_settings(origin, origin.settings),
+                origin,
                 known=(*origin.known, name),
+                unscoped_known=None if unscoped is None else (*unscoped, name),
+                unscoped_key=_key(unscoped_identity) if unscoped_identity else None,
                 is_tool_call=True,
                 is_told=hold == "tell",
                 generated=tuple(self._find_generated(payload)),
@@ -337,6 +336,10 @@ class ToolCall:
         return self._results[0] if self._results else Recorded(returned)
 
 
+def _key(identity: Sequence[object]) -> str:
+    return hashlib.sha256(canonical(encode(identity, "arguments")).encode()).hexdigest()
+
+
 def _is_prose(result: object) -> bool:
     if not isinstance(result, str):
         return False
@@ -374,6 +377,11 @@ def check_options(
 def read_scope(option: str | Callable[..., str], *context: object) -> str:
     """The value of an adapter's `scope=` for one call."""
     return str(option(*context) if callable(option) else option)
+
+
+def with_scope(origin: Origin, scope: str) -> Origin:
+    known = origin.known
+    return replace(origin, known=(*known, scope), unscoped_known=known, stated_scope=scope)
 
 
 def check_run_id(run_id: object, hold: str) -> None:

@@ -16,13 +16,12 @@ import uuid
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from dataclasses import replace
 from typing import Any, Literal
 
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
-from .._inference import SettingsReader, constant_of, kind_fields
 from .._json import canonical, encode
 from .._origin import Origin
+from .._scopes import refuse_tool
 from .._values.fields import without
 from ..client import BaseGate
 from ..errors import GateError, Misconfigured
@@ -38,6 +37,7 @@ from ._tool_call import (
     check_run_id,
     for_model,
     read_scope,
+    with_scope,
 )
 from ._versions import importing_framework
 
@@ -77,7 +77,7 @@ def guard_tool(
         hold: a held call blocks until people decide, or returns text for the model.
         run_id: names the job, such as a ticket, in place of kickoff and task. Equal calls are then
             one call also after a restart. `tell` needs it.
-        scope: where the tool writes. Default: the settings in its fields and its closure.
+        scope: where the tool writes. A closure needs it, and so does a tool that is a class.
         context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
@@ -91,15 +91,14 @@ def guard_tool(
     route = Route.find(gate, target, getattr(tool, "func", None), context, failures)
     if route is None:
         raise Misconfigured(f"name the resource that {tool.name} writes to")
+    if route.needs_scope(gate, scope):
+        refuse_tool(tool.name, getattr(tool, "func", tool._run))
     fields = {name: getattr(tool, name) for name in BaseTool.model_fields}
     # A cached answer would keep saying "held" after the approval.
     fields["cache_function"] = _never
     fields["args_schema"] = noting_generated(tool.args_schema)
     guarded = GuardedTool(**fields)
     guarded._scope = scope
-    guarded._infers_scope = route.infers_scope(
-        gate, tool.name, [getattr(tool, "func", tool._run)], scope
-    )
     guarded._tool, guarded._route, guarded._hold, guarded._run_id = tool, route, hold, run_id
     return guarded
 
@@ -120,7 +119,6 @@ class GuardedTool(BaseTool):
     _hold: Literal["wait", "tell", "wait_or_tell"] = PrivateAttr()
     _run_id: str | Callable[[], str] | None = PrivateAttr()
     _scope: str | Callable[[], str] | None = PrivateAttr()
-    _infers_scope: bool = PrivateAttr()
 
     def _run(self, /, *args: Any, **kwargs: Any) -> Any:
         def invoke(revised: dict[str, Any] | None) -> Any:
@@ -182,14 +180,9 @@ class GuardedTool(BaseTool):
         essential = {name: value for name, value in payload.items() if name not in route.labels}
         # The keys of a guarded function's calls have always included its labels.
         identity: list[object] = ["crewai", run, self.name, payload if route.guard else essential]
-        if self._infers_scope:
-            settings = SettingsReader(getattr(self._tool, "func", self._tool._run)).read({})
-            fields = _kind_fields(self._tool)
-            origin = replace(origin, settings=settings, fields=fields, has_unique_key=False)
-        elif self._scope is not None:
-            scope = read_scope(self._scope)
-            origin = replace(origin, known=(*origin.known, scope), stated_scope=scope)
-            identity = [*identity, scope]
+        scopes = [] if self._scope is None else [read_scope(self._scope)]
+        if scopes:
+            origin = with_scope(origin, scopes[0])
         history = current_history()
         equal = canonical(
             [
@@ -200,17 +193,19 @@ class GuardedTool(BaseTool):
             ]
         )
         with history.running(equal, identity, route.template.join) as entry:
-            identity, is_repeat = entry.full_identity, entry.has_succeeded
+            identity, is_repeat = entry.identity, entry.has_succeeded
+            rounds = [] if entry.round == 1 else [entry.round]
             call = ToolCall(
                 route,
                 schema,
                 payload,
-                identity,
+                [*identity, *scopes, *rounds],
                 self._hold,
                 self.name,
                 origin,
                 lambda _: generated,
                 conversation=conversation,
+                unscoped_identity=[*identity, *rounds],
             )
             has_key = route.guard is not None and route.guard.has_key
             yield call, is_repeat and not has_key and not route.template.join
@@ -240,16 +235,6 @@ class GuardedTool(BaseTool):
         if isinstance(result, ToolFailure) and self._route.guard is None:
             raise ToolReportedError(result.message, result, result)
         return result
-
-
-def _kind_fields(tool: BaseTool) -> frozenset[str]:
-    if hasattr(tool, "func"):
-        return kind_fields(tool.func)
-    own = type(tool).model_fields.keys() - BaseTool.model_fields.keys()
-    if any(constant_of(getattr(tool, name)) for name in own):
-        return frozenset({"owner", "place"})
-    private = (tool.__pydantic_private__ or {}).keys() - BaseTool.__private_attributes__.keys()
-    return frozenset({"place"} if own or private or kind_fields(type(tool)._run) else ())
 
 
 def _finish(coroutine: Any) -> Any:

@@ -19,11 +19,11 @@ import uuid
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import copy_context
+from dataclasses import replace
 from typing import Any, TypeVar
 
 from .._calls import withdrawal
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
-from .._inference import kind_fields
 from .._json import encode
 from .._origin import Origin
 from ..client import BaseGate
@@ -61,7 +61,7 @@ with importing_framework("langchain"):
     from ._langchain_once import Once
     from ._langchain_paused import Paused, left_behind, note_paused, note_resumed, withdraw_all
     from ._langchain_results import append_note, are_blocks, content_of, messages_in
-    from ._langchain_run import bodies_of, channels_of, context_data, settings_of
+    from ._langchain_run import channels_of, require_scope
     from ._langchain_started import watch_start
     from ._langchain_subagents import check_tool, watch
     from ._langchain_turn import Turn, around_tool, turn_of
@@ -92,8 +92,8 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         hold: `suspend` needs a checkpointer; in a run without a `thread_id` it waits.
         allow_missing: accepts names that are not among the tools, instead of stopping the run.
         scope: where a write goes, as a text or a function of the `ToolRuntime`.
-            Default: the data in `context`, for tools that take the runtime, and the settings of
-            the tool and the run. A resume with another scope raises `KeyReused`.
+            A run with a `context` or with `configurable` values of its own needs it. A resume
+            with another scope raises `KeyReused`.
         context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
@@ -205,9 +205,9 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         return Route.find(self._gate, target, function, self._context, self._failures)
 
     def _new_run(self, request: ToolCallRequest, route: Route, turn: Turn) -> _Run:
-        name, bodies = request.tool_call["name"], bodies_of(request.tool)
-        infers = route.infers_scope(self._gate, name, bodies, self._scope)
-        return _Run(request, route, self._hold, self._scope, infers, turn)
+        if route.needs_scope(self._gate, self._scope):
+            require_scope(request)
+        return _Run(request, route, self._hold, self._scope, turn)
 
     def _watch(self, tools: Sequence[object]) -> Gated:
         return watch(self, self._targets.keys() - _guarded_names(tools), tools)
@@ -247,7 +247,6 @@ class _Run:
         route: Route,
         hold: ToolHold,
         scope: _Scope | None,
-        infers_scope: bool,
         turn: Turn,
     ) -> None:
         self._route = route
@@ -257,7 +256,7 @@ class _Run:
         self._thread_id = info.thread_id if info else None
         self._hold: ToolHold = "wait" if hold == "suspend" and self._thread_id is None else hold
         self._request = request
-        self._scope, self._infers_scope = scope, infers_scope
+        self._scope = scope
         # Without the ids of tasks. Agents in one thread may have tools of the same name.
         self._nodes = [part.split(":")[0] for part in info.checkpoint_ns.split("|")] if info else []
         self._name, self._id = request.tool_call["name"], request.tool_call["id"]
@@ -308,18 +307,15 @@ class _Run:
     def _origin(self, turns: list[AIMessage]) -> Origin:
         request = self._request
         scope = None if self._scope is None else read_scope(self._scope, request.runtime)
-        presumed = context_data(request) if self._infers_scope else ()
-        settings = settings_of(request) if self._infers_scope else {}
-        fields = kind_fields(*bodies_of(request.tool)) if self._infers_scope else frozenset()
+        where = (self._nodes,) if self._thread_id is None else (str(self._thread_id), self._nodes)
+        unscoped = None if scope is None else (*where, None)
+        origin = Origin((*where, scope), stated_scope=scope, unscoped_known=unscoped)
         if self._thread_id is not None:
-            known: tuple[Any, ...] = (str(self._thread_id), self._nodes, scope)
-            return Origin(known, presumed, settings=settings, fields=fields, stated_scope=scope)
+            return origin
         # Without a thread, only the history shows that a call is a repeat.
         asked = (m for m in turns if any(_are_equal(c, request.tool_call) for c in m.tool_calls))
         first = next((message.id for message in asked), None)
-        presumed += (first or self.task_id,)
-        known, fields = (self._nodes, scope), fields - {"owner"}
-        return Origin(known, presumed, settings=settings, fields=fields, stated_scope=scope)
+        return replace(origin, presumed=(first or self.task_id,))
 
     def request_for(self, revised: dict[str, Any] | None) -> ToolCallRequest:
         if not self._is_guarded:

@@ -22,10 +22,11 @@ from .. import _io
 from .._calls import withdrawal
 from .._calls.earlier import is_overtaken
 from .._failures import ErrorTypes, Failures, ResultTest, describe_error
-from .._inference import SettingsReader, everything_in, kind_fields, token_of
 from .._json import canonical, encode
 from .._origin import Origin, data_of
 from .._recent import Recent
+from .._scopes import refuse_tool, scope_needed
+from .._values.objects import everything_in, token_of
 from ..client import BaseGate
 from ..errors import GateError, InDoubt, KeyReused, Misconfigured, NotDone
 from ..models import Intent
@@ -43,6 +44,7 @@ from ._tool_call import (
     for_model,
     read_scope,
     stops_the_run,
+    with_scope,
 )
 from ._versions import importing_framework
 
@@ -107,7 +109,8 @@ def guard_tool(
             The SDK has no such id. Without it a model's repeat of a held call is another intent,
             so `tell` needs it. So does a provider that reuses call ids, as `call_0`: else an equal
             call of a run with another session, context or prompt stops that run.
-        scope: where the tool writes, given like `run_id`. Default: the settings in its closure.
+        scope: where the tool writes, given like `run_id`. A closure needs it, and so does a run
+            with a context.
         context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
@@ -125,8 +128,9 @@ def guard_tool(
         watch_rejections(_withdraw_rejected)
     if run_id is None:
         watch_sessions()
-    infers = route.infers_scope(gate, tool.name, [getattr(tool, "__wrapped__", None)], scope)
-    gated = _Gated(tool, route, hold, run_id, scope, infers)
+    if needs_scope := route.needs_scope(gate, scope):
+        refuse_tool(tool.name, getattr(tool, "__wrapped__", None))
+    gated = _Gated(tool, route, hold, run_id, scope, needs_scope)
     guarded = copy.copy(tool)
     # With its own invokers the SDK skips `needs_approval`, and pauses, if defaults fill arguments.
     guarded.on_invoke_tool = gated.invoke
@@ -191,7 +195,7 @@ class _Gated:
         hold: ToolHold,
         run_id: RunId | None,
         scope: RunId | None,
-        infers_scope: bool,
+        needs_scope: bool,
     ):
         self.name = tool.qualified_name
         self._original = tool
@@ -199,13 +203,8 @@ class _Gated:
         self._has_own_key = route.guard is not None and route.guard.has_key
         self._hold = hold
         self._run_id = run_id
-        self._scope, self._infers_scope = scope, infers_scope
-        function = getattr(tool, "__wrapped__", None)
-        body = function or tool.on_invoke_tool
-        self._reader = SettingsReader(body)
-        self._fields = kind_fields(body) if function else kind_fields(body) - {"owner"}
+        self._scope, self._needs_scope = scope, needs_scope
         self._owners: Recent[tuple[str, str], dict[str, Any]] = Recent(size_max=_OWNERS_MAX)
-        self._settings: Recent[tuple[str, str], dict[str, Any]] = Recent(size_max=_OWNERS_MAX)
         self._schema = Schema(tool.params_json_schema)
         self._function = _signature(tool)
         # By default the SDK turns exceptions and timeouts into results, which would be successes.
@@ -351,13 +350,6 @@ class _Gated:
             }
         return self._owners[key]
 
-    def _settings_of(self, context: RunContextWrapper[Any], call_id: str) -> dict[str, Any]:
-        """As they were when the call was made."""
-        key = (token_of(context.usage), call_id)
-        if self._infers_scope and key not in self._settings:
-            self._settings[key] = self._reader.read_in_run(context=context.context)
-        return self._settings.get(key, {})
-
     async def _formatted(self, context: ToolContext[Any], error: Exception) -> str | None:
         """What the application's own error function or formatter makes of the tool's error."""
         text = await maybe_invoke_function_tool_failure_error_function(
@@ -369,6 +361,8 @@ class _Gated:
     def _call(
         self, context: RunContextWrapper[Any], sent: str, call_id: str, is_paused: bool = False
     ) -> tuple[ToolCall, dict[str, Any]]:
+        if self._needs_scope and context.context is not None:
+            raise scope_needed(self.name, "is called in a run with a context")
         try:
             arguments = json.loads(sent.strip() or "{}")
         except (ValueError, RecursionError):
@@ -383,34 +377,28 @@ class _Gated:
         # Another owner's call with this key is refused before it can pause.
         is_resumed = is_paused or bool(context.is_tool_approved(self.name, call_id))
         is_unique = is_resumed or self._is_random(call_id)
-        settings = self._settings_of(context, call_id)
-        origin = replace(origin, has_unique_key=is_unique, settings=settings)
+        origin = replace(origin, has_unique_key=is_unique)
         if has_used(context.turn_input, call_id):
             identity.append(prompts_in(context.turn_input))
             # After `always_approve` every id counts as approved, also that of a new call.
             was_paused = is_paused or (is_resumed and not context.is_tool_approved(self.name, ""))
-            # With a setting, this call's intent cannot be taken for one of an earlier version.
-            origin = replace(
-                origin, may_have_older_key=was_paused, settings=settings | {"turn": None}
-            )
+            origin = replace(origin, may_have_older_key=was_paused)
         if self._may_be_reused(call_id):
             origin = replace(origin, **self._owner(context, call_id))
-        elif run is not None and self._infers_scope:
-            origin = replace(origin, fields=self._fields)
-        if self._scope is not None:
-            scope = read_scope(self._scope, context)
-            origin = replace(origin, known=(*origin.known, scope), stated_scope=scope)
-            identity = [*identity, scope]
+        scopes = [] if self._scope is None else [read_scope(self._scope, context)]
+        if scopes:
+            origin = with_scope(origin, scopes[0])
         session = next(iter(current_sessions()), token_of(context.usage))
         call = ToolCall(
             self._route,
             self._schema,
             payload,
-            identity,
+            [*identity, *scopes],
             self._hold,
             self.name,
             origin,
             conversation=session if run is None else run,
+            unscoped_identity=identity,
         )
         return call, payload
 

@@ -19,9 +19,9 @@ from typing import Any
 
 from .._calls import withdrawal
 from .._failures import ErrorTypes, Failures, ResultTest
-from .._inference import SettingsReader, constant_of, kind_fields
 from .._json import dump, encode, same
 from .._origin import Origin
+from .._scopes import refuse_tool, scope_needed
 from .._values.fields import Path, keep_unset
 from .._values.restore import with_first_values
 from .._values.secrets import masked_in
@@ -46,6 +46,7 @@ from ._tool_call import (
     for_model,
     read_scope,
     stops_the_run,
+    with_scope,
 )
 from ._versions import importing_framework
 
@@ -82,7 +83,7 @@ class GateCapability(AbstractCapability[Any]):
         hold: `suspend` needs `DeferredToolRequests` among the agent's output types.
         allow_missing: accepts names that are not among the tools, instead of stopping the run.
         scope: where a write goes, as a text or a function of the `RunContext`.
-            Default: `deps`, if that is immutable data. It must be the same on a resume.
+            A run with `deps` needs it, and it must be the same on a resume.
         context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
@@ -260,20 +261,14 @@ def _origin(
     ctx: RunContext[Any], options: GateCapability, route: Route, tool: ToolsetTool[Any]
 ) -> Origin:
     if options.scope is not None:
-        scope = read_scope(options.scope, ctx)
-        return Origin(known=(ctx.conversation_id, scope), stated_scope=scope)
+        return with_scope(Origin((ctx.conversation_id,)), read_scope(options.scope, ctx))
+    if route.needs_scope(options.gate, None):
+        refuse_tool(tool.tool_def.name, function_of(tool))
+        if ctx.deps is not None:
+            raise scope_needed(tool.tool_def.name, "is called in a run with deps")
     owner = (ctx.user_id,) if ctx.user_id else ()
     # Another owner's call with this key is refused before it can be deferred.
-    origin = Origin((ctx.conversation_id,), owner=owner, has_unique_key=ctx.tool_call_approved)
-    if not route.infers_scope(options.gate, tool.tool_def.name, [function_of(tool)], None):
-        return origin
-    deps = None if ctx.deps is None else constant_of(ctx.deps)
-    return replace(
-        origin,
-        presumed=tuple(deps or ()),
-        settings=SettingsReader(function_of(tool)).read_in_run(deps=ctx.deps),
-        fields=kind_fields(function_of(tool)),
-    )
+    return Origin((ctx.conversation_id,), owner=owner, has_unique_key=ctx.tool_call_approved)
 
 
 def _revised(

@@ -48,6 +48,7 @@ class Request:
     key: str | None
     content: bytes
     run: str = ""
+    names_start: bool = False
     role: str = ""
     id: str = ""
     body: Json = field(default_factory=dict)
@@ -140,6 +141,8 @@ class Ledger:
         body = request.body
         if request.role == "reviewer":
             raise Problem(403, "forbidden", "a reviewer cannot submit")
+        if request.names_start:
+            raise Problem(409, "start_superseded", "the run has no such start")
         submitted = {n: value for n, value in body.items() if n not in ("expiresIn", "join")}
         submitted["sender"] = request.role
         twins = [other for other in self._intents.values() if _is_twin(other, submitted)]

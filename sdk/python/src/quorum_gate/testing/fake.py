@@ -94,9 +94,10 @@ class _Handler(BaseHTTPRequestHandler):
             path=url.path,
             query=dict(parse_qsl(url.query)),
             bearer=self.headers.get("Authorization", "").removeprefix("Bearer "),
-            key=self.headers.get("Idempotency-Key"),
+            key=self.headers.get("Gate-Call-Key") or self.headers.get("Idempotency-Key"),
             content=content,
             run=unquote(self.headers.get("Gate-Run", "")),
+            names_start="Gate-Run-Start" in self.headers,
         )
         try:
             status, body, is_replay = self.server.ledger.answer(request)

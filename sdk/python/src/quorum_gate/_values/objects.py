@@ -1,4 +1,4 @@
-"""Reads the plain values in objects.
+"""Tells objects apart, by their identity or by the plain values in them.
 
 Invariant: attributes are read from an object's storage, so that no property or lazy proxy runs.
 """
@@ -14,7 +14,6 @@ import types
 import uuid
 import weakref
 from collections import deque
-from collections.abc import Callable
 from contextlib import suppress
 from decimal import Decimal
 from pathlib import PurePath
@@ -22,44 +21,31 @@ from typing import Any
 
 from .._origin import data_of
 from .._recent import Recent
-from .code import package_of
-from .layers import SDK
 
-DEPTH_MAX = 5
-VALUES_MAX = 10_000
+SDK = __name__.partition(".")[0]
+_DEPTH_MAX = 5
+_VALUES_MAX = 10_000
 _PLAIN = (str, int, enum.Enum, PurePath, uuid.UUID, Decimal)
 _RECORDS = ("SimpleNamespace", "Namespace", "UserDict")
 
+_lock = threading.Lock()
+_tokens: dict[int, str] = {}
+# Without weak references, an object has to stay alive for its id to keep its meaning.
+_pinned: Recent[int, tuple[object, str]] = Recent(size_max=32)
 
-class Token(str):
+
+def token_of(value: object) -> str:
     """Names one object in one process."""
-
-
-class FirstSeen:
-    """Reads each object once."""
-
-    def __init__(self, read: Callable[[object], Any], pinned_max: int) -> None:
-        self._read = read
-        self._lock = threading.Lock()
-        self._known: dict[int, Any] = {}
-        # Without weak references, an object has to stay alive for its id to keep its meaning.
-        self._pinned: Recent[int, tuple[object, Any]] = Recent(size_max=pinned_max)
-
-    def __call__(self, value: object) -> Any:
-        address = id(value)
-        if address in self._known:
-            return self._known[address]
-        pinned = self._pinned.get(address) or (value, self._read(value))
-        try:
-            weakref.finalize(value, self._known.pop, address, None).atexit = False
-        except TypeError:
-            with self._lock:
-                pinned = self._pinned[address] = self._pinned.get(address, pinned)
-            return pinned[1]
-        return self._known.setdefault(address, pinned[1])
-
-
-token_of: Callable[[object], Token] = FirstSeen(lambda _: Token(uuid.uuid4().hex), 32)
+    address, token = id(value), uuid.uuid4().hex
+    if address in _tokens:
+        return _tokens[address]
+    try:
+        weakref.finalize(value, _tokens.pop, address, None).atexit = False
+    except TypeError:
+        with _lock:
+            pinned = _pinned[address] = _pinned.get(address, (value, token))
+        return pinned[1]
+    return _tokens.setdefault(address, token)
 
 
 def constant_of(value: object) -> list[Any] | None:
@@ -73,13 +59,14 @@ def constant_of(value: object) -> list[Any] | None:
 
 def everything_in(value: object, depth: int = 0) -> Any:
     """All that an object has now. Parts that cannot be read count by their identity."""
-    is_open = depth < DEPTH_MAX and not is_connection(type(value))
-    if (data := data_of(value)) or not (members := members_of(value) if is_open else {}):
+    is_connection = any(hasattr(type(value), name) for name in ("close", "aclose", "connect"))
+    is_open = depth < _DEPTH_MAX and not is_connection
+    if (data := data_of(value)) or not (members := _members_of(value) if is_open else {}):
         return data or token_of(value)
     return {name: everything_in(member, depth + 1) for name, member in members.items()}
 
 
-def plain_of(value: Any) -> Any:
+def _plain_of(value: Any) -> Any:
     """None for an object. Floats and times of day are measurements, and do not count."""
     kind = type(value)
     # The URL types of Pydantic, HTTPX and SQLAlchemy show their parts only as text.
@@ -93,15 +80,15 @@ def plain_of(value: Any) -> Any:
     return plain
 
 
-def members_of(value: Any) -> dict[str, Any]:
+def _members_of(value: Any) -> dict[str, Any]:
     kind = type(value)
     if issubclass(kind, dict | types.MappingProxyType):
-        items = list(itertools.islice(value.items(), VALUES_MAX))
+        items = list(itertools.islice(value.items(), _VALUES_MAX))
         return {str(key): item for key, item in items if issubclass(type(key), _PLAIN)}
     if issubclass(kind, set | frozenset):
-        return {str(plain_of(item)): item for item in list(value)[:VALUES_MAX]}
+        return {str(_plain_of(item)): item for item in list(value)[:_VALUES_MAX]}
     if issubclass(kind, list | tuple | deque):
-        names = getattr(kind, "_fields", None) or map(str, range(VALUES_MAX))
+        names = getattr(kind, "_fields", None) or map(str, range(_VALUES_MAX))
         return dict(zip(names, list(value), strict=False))
     is_class = issubclass(kind, type)
     found: dict[str, Any] = {}
@@ -119,28 +106,6 @@ def members_of(value: Any) -> dict[str, Any]:
     return {name: member for name, member in found.items() if not name.startswith("__")}
 
 
-def label_of(value: Any) -> str | None:
-    """Each place may have a class or a function of its own."""
-    kind = type(value)
-    if issubclass(kind, type | types.FunctionType | types.MethodType):
-        return getattr(value, "__qualname__", None)
-    return None if _is_runtime(kind) else kind.__name__
-
-
-def is_connection(kind: type) -> bool:
-    return hasattr(kind, "close") or hasattr(kind, "aclose") or hasattr(kind, "connect")
-
-
-def database_file(value: Any) -> str:
-    """The standard library's database has no attribute with its address."""
-    sqlite = sys.modules.get("_sqlite3")
-    if sqlite and issubclass(type(value), sqlite.Connection):
-        with suppress(sqlite.Error):
-            # A cursor that is made directly ignores the connection's row factory.
-            return str(sqlite.Cursor(value).execute("PRAGMA database_list").fetchall()[0][2])
-    return ""
-
-
 def _is_runtime(kind: type) -> bool:
-    package = package_of(kind)
+    package = str(getattr(kind, "__module__", "")).partition(".")[0]
     return package == SDK or (package in sys.stdlib_module_names and kind.__name__ not in _RECORDS)
