@@ -37,7 +37,7 @@ def subjects(gate: Gate) -> dict[str, Callable[[int], float]]:
         return time.perf_counter()
 
     class Notes:
-        @gate.guard("notes")
+        @gate.guard("notes", scope="")
         def method(self, number: int) -> float:
             return time.perf_counter()
 

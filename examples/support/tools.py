@@ -10,7 +10,7 @@ import psycopg
 
 from quorum_gate import Gate, NotDone
 
-gate = Gate(require_scope=True)  # QGATE_ENDPOINT, QGATE_API_KEY
+gate = Gate()  # QGATE_ENDPOINT, QGATE_API_KEY
 
 
 class Contact(TypedDict):

@@ -26,7 +26,7 @@ def scripted_model() -> ReplayChatCompletionClient:
     return model
 
 
-gate = Gate(require_scope=True)
+gate = Gate()
 
 
 @gate.guard(resource="crm.contacts")

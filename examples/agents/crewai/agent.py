@@ -41,7 +41,7 @@ agent = Agent(
     goal="Keep the contacts up to date.",
     backstory="You look after the CRM.",
     llm=ScriptedModel(model="scripted"),  # a real model: "openai/gpt-5"
-    tools=[guard_tool(Gate(require_scope=True), update_contacts, "crm.contacts")],
+    tools=[guard_tool(Gate(), update_contacts, "crm.contacts")],
 )
 task = Task(
     description="Move all contacts to the gold tier.", expected_output="A line.", agent=agent

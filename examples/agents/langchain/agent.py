@@ -42,7 +42,7 @@ def update_contacts(records: list[dict[str, str]]) -> str:
 
 
 configure(enabled=False)  # no tracing
-gate = Gate(require_scope=True)
+gate = Gate()
 agent = create_agent(
     ScriptedModel(),  # a real model: "openai:gpt-5"
     [update_contacts],

@@ -34,7 +34,7 @@ def update_contacts(records: list[Contact]) -> str:
 
 
 async def main() -> None:
-    gate = AsyncGate(require_scope=True)
+    gate = AsyncGate()
     agent = Agent(
         "CRM clerk",
         model=ScriptedModel([ModelStep.respond(script)] * 2),  # a real model: "gpt-5"

@@ -23,7 +23,7 @@ def update_contacts(records: list[dict[str, str]]) -> str:
     return f"updated {len(records)} contacts"
 
 
-gate = Gate(require_scope=True)
+gate = Gate()
 agent = Agent[None, str | DeferredToolRequests](
     FunctionModel(script),  # a real model: "openai:gpt-5"
     output_type=[str, DeferredToolRequests],

@@ -4,7 +4,7 @@ import sqlite3
 
 from quorum_gate import Gate
 
-gate = Gate(require_scope=True)  # QGATE_ENDPOINT, QGATE_API_KEY
+gate = Gate()  # QGATE_ENDPOINT, QGATE_API_KEY
 db = sqlite3.connect("crm.db")
 db.execute("create table if not exists contacts (id primary key, phone, writes default 1)")
 

@@ -26,7 +26,7 @@ class Declined(Exception):
 class Plan:
     number: int
     key: str | None
-    scope: str | None
+    scope: str
     join: bool | None
     failures: int
 
@@ -38,7 +38,7 @@ def test_every_call_that_returns_has_written_or_repeats_its_key_or_asked_to_join
     def plan(number):
         key = rng.choice([None, None, None, "a", "b"])
         join = rng.choice([None, None, True] + ([] if key else [False]))
-        return Plan(number, key, rng.choice([None, "eu", "us"]), join, rng.choice([0, 0, 1, 2]))
+        return Plan(number, key, rng.choice(["asia", "eu", "us"]), join, rng.choice([0, 0, 1, 2]))
 
     def take(item):
         own = caller.get()
@@ -58,7 +58,7 @@ def test_every_call_that_returns_has_written_or_repeats_its_key_or_asked_to_join
         guard = rng.choice(clients).guard("allow.stock", action="take", **options)
         while True:
             try:
-                if own.scope and own.number % 2:
+                if own.number % 2:
                     return await guard(take_async)("mug")
                 return await asyncio.to_thread(guard(take), "mug")
             except Declined:

@@ -38,7 +38,7 @@ def resume(client, intent_id, refund, **options):
 
 
 def strict(real):
-    return qg.Gate(real.endpoints, real.keys["agent"], require_scope=True)
+    return qg.Gate(real.endpoints, real.keys["agent"])
 
 
 def plain_refund(order):
@@ -63,7 +63,7 @@ def test_another_scope_gets_neither_the_approval_nor_the_result(real, own_key, c
 
 
 @pytest.mark.parametrize(("own_key", "callers_key"), KEYS)
-def test_require_scope_asks_for_the_scope(real, own_key, callers_key):
+def test_a_resume_asks_for_the_scope(real, own_key, callers_key):
     refund = tenant(client := strict(real), "eu", [], key=own_key)
     intent_id = approved(real, refund, callers_key)
     with pytest.raises(qg.Misconfigured, match="as scope="):
@@ -75,17 +75,20 @@ def test_require_scope_asks_for_the_scope(real, own_key, callers_key):
 @pytest.mark.parametrize("scope", [None, ""])
 def test_a_call_without_a_scope_needs_none(real, scope, own_key, callers_key):
     client = strict(real)
-    refund = client.guard(RESOURCE, hold="raise", scope=scope, key=own_key)(plain_refund)
+    refund = real.agent.guard(RESOURCE, hold="raise", scope=scope, key=own_key)(plain_refund)
     intent_id = approved(real, refund, callers_key)
     with pytest.raises(qg.Misconfigured, match="with another scope"):
         client.resume(intent_id, RESOURCE, pytest.fail, scope="eu")
     assert resume(client, intent_id, refund) == resume(client, intent_id, refund, scope="") == "A-1"
 
 
-def test_an_inferred_scope_is_not_taken_for_none(real):
-    intent_id = approved(real, tenant(real.agent, None, []))
+@pytest.mark.parametrize("released", ["48072b32"], indirect=True)
+def test_a_scope_that_a_release_inferred_is_not_taken_for_none(real, released):
+    older = released.Gate(real.endpoints, real.keys["agent"])
+    intent_id = approved(real, tenant(older, None, []), sdk=released)
     with pytest.raises(qg.Misconfigured, match="cannot be confirmed"):
         real.agent.resume(intent_id, RESOURCE, pytest.fail, scope="")
+    assert real.client(require_scope=False).resume(intent_id, RESOURCE, len) == 1
 
 
 @pytest.mark.parametrize(("own_key", "callers_key"), KEYS)

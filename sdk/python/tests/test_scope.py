@@ -1,272 +1,200 @@
-"""The scope that is inferred for a call that states none."""
+"""Which calls must state a scope, and what becomes of the calls from before they did."""
 
-import datetime
+import contextvars
 import functools
-import sqlite3
-import warnings
-from contextlib import closing
-from types import SimpleNamespace
+from contextlib import suppress
 
 import pytest
-from sqlalchemy import create_engine, text
-from sqlalchemy.orm import Session
-from support import rotate_key
+from support import Server, rotate_key
 
 import quorum_gate as qg
 
-
-class Client:
-    def __init__(self, tenant=1, **others):
-        self.tenant, self.sent = tenant, 0
-        vars(self).update(others)
-
-    def send(self):
-        self.sent += 1
-        return self.tenant
+latest_release = pytest.mark.parametrize("released", ["48072b32"], indirect=True)
+tenant = contextvars.ContextVar("tenant")
 
 
-class Connected(Client):
-    def close(self):
-        pass
+class Shop:
+    def refund(self, order):
+        return order
 
 
-def tenant_of(client):
-    return client.tenant
+def refund(order, limit=5, note=None):
+    return order
 
 
-def by_method(client):
-    return lambda: client.send()
+def with_default(order, shop=Shop()):  # noqa: B008
+    return shop
 
 
-def by_helper(client):
-    return lambda: tenant_of(client)
+def decorated(tenant):
+    return functools.wraps(refund)(lambda order: (tenant, order))
 
 
-def by_id(client):
-    return lambda: bool(client.connection_id)
+def invoice(month):
+    return f"{tenant.get()} {month}"
 
 
-def as_a_whole(value):
-    return lambda: bool(value)
-
-
-def by_key(config):
-    return lambda: [config["db"]["host"], config.get("zone")]
-
-
-def in_range(client):
-    return lambda: 0 < client.tenant < 9
-
-
-def filling_rows(client):
-    def write():
-        rows = {}
-        rows[client.tenant] = {}
-        rows[client.tenant]["tenant"] = client.tenant
-
-    return write
-
-
-def with_session(session):
-    return lambda: session.execute(text("select 1")).scalar()
-
-
-def for_tenant(tenant, function):
-    return functools.wraps(function)(lambda *args: tenant and function(*args))
-
-
-def keyed(gate, function):
-    return gate.agent.guard("allow.r", key="k", action="write")(function)()
-
-
-OTHER_PLACES = {
-    "method": lambda n: by_method(Client(n)),
-    "helper": lambda n: by_helper(Client(n)),
-    "comparison": lambda n: in_range(Client(n)),
-    "assignments": lambda n: filling_rows(Client(n)),
-    "own connection": lambda n: by_method(Connected(n)),
-    "whole connection": lambda n: as_a_whole(Connected(f"tenant {n}")),
-    "id of a tenant": lambda n: as_a_whole(Connected(tenant_id=str(n))),
-    "id in no connection": lambda n: as_a_whole(Client(connection_id=str(n))),
-    "part of a connection": lambda n: as_a_whole(Connected(SimpleNamespace(name=f"tenant {n}"))),
-    "key": lambda n: by_key({"db": {"host": n}}),
-    "get": lambda n: by_key({"db": {"host": 1}, "zone": n}),
-    "any name": lambda n: as_a_whole(SimpleNamespace(shop=n)),
-    "class attribute": lambda n: by_helper(type("Config", (), {"tenant": n})()),
-    "partial": lambda n: functools.partial(tenant_of, client=Client(n)),
-    "callback": lambda n: as_a_whole(Client(n).send),
-    "address": lambda n: as_a_whole(Session(create_engine(f"sqlite:///{n}.db"))),
-}
-SAME_PLACE = {
-    "token": lambda n: as_a_whole(Client(access_token=str(n))),
-    "password in a URL": lambda n: as_a_whole({"dsn": f"postgres://app:{n}@db/crm"}),
-    "unread attribute": lambda n: by_method(Client(page_url=str(n))),
-    "unread key": lambda n: by_key({"db": {"host": 1}, "user": n}),
-    "counter": lambda n: by_method(Client(sent=n)),
-    "connection": lambda n: as_a_whole(Connected(pid=n)),
-    "id of a connection": lambda n: as_a_whole(Connected(connection_id=str(n))),
-    "id that is read": lambda n: by_id(Connected(connection_id=str(n))),
-    "session": lambda _: with_session(Session(create_engine("sqlite://"))),
-}
-
-
-@pytest.mark.parametrize("kind", OTHER_PLACES)
-def test_a_key_does_not_return_the_result_of_another_place(fake, kind):
-    build = OTHER_PLACES[kind]
-    assert keyed(fake, build(1)) == keyed(fake, build(1))
-    with pytest.raises(qg.KeyReused, match="scope="):
-        keyed(fake, build(2))
-
-
-@pytest.mark.parametrize("released", ["ed34ae8a"], indirect=True)
-def test_a_key_of_a_release_that_read_fewer_settings_is_found(fake, released):
-    write = OTHER_PLACES["whole connection"](1)
-    assert keyed(SimpleNamespace(agent=released.Gate()), write) == keyed(fake, write)
-    assert len(list(fake.agent.intents())) == 1
-
-
-@pytest.mark.filterwarnings("ignore:.*scope=")
-@pytest.mark.parametrize("build", [as_a_whole, by_id])
 @pytest.mark.parametrize(
-    ("released", "later_id", "rotates"),
+    ("function", "options"),
     [
-        ("ed34ae8a", "b", False),
-        ("f03a59ee", "a", False),
-        ("f03a59ee", "b", False),
-        ("f03a59ee", "a", True),
-        ("48072b32", "b", False),
-        ("48072b32", "b", True),
+        (Shop.refund, {}),
+        (Shop().refund, {}),
+        ((lambda tenant: lambda order: tenant)("acme"), {}),
+        (decorated("acme"), {}),
+        (functools.partial(refund, "A-1"), {}),
+        (functools.partial(refund, note=Shop()), {}),
+        (with_default, {}),
+        (refund, {"exclude": ["note"]}),
+        (refund, {"key": "{order}"}),
     ],
-    indirect=["released"],
 )
-def test_a_released_call_with_a_connection_id_is_found(real, released, build, later_id, rotates):
-    def call(client, connection_id):
-        write = build(Connected(connection_id=connection_id))
-        return client.guard("hold.r", key="k", action="write", hold="raise")(write)()
-
-    with pytest.raises(released.Held) as held:
-        call(released.Gate(real.endpoints, real.keys["agent"]), "a")
-    real.reviewer.approve(held.value.intent_id)
-    client = qg.Gate(real.endpoints, rotate_key(real, real.agent)) if rotates else real.agent
-    assert call(client, later_id) is call(client, later_id) is True
-    assert [intent.phase for intent in client.intents()] == ["succeeded"]
+def test_a_guard_that_may_hide_a_tenant_needs_a_scope(function, options):
+    with pytest.raises(qg.Misconfigured, match=r'scope="".*require_scope=False'):
+        qg.Gate().guard("r", action="a", **options)(function)
+    qg.Gate().guard("r", action="a", scope="", **options)(function)
+    qg.Gate(require_scope=False).guard("r", action="a", **options)(function)
 
 
-def test_a_key_does_not_return_the_result_of_another_database_file(real, tmp_path):
-    def write_to(name):
-        with closing(sqlite3.connect(tmp_path / name)) as db:
-            return keyed(real, lambda: db.execute("create table notes (text)").rowcount)
-
-    assert write_to("ann") == write_to("ann")
-    with pytest.raises(qg.KeyReused, match="scope=") as refused:
-        write_to("bob")
-    assert "new key" not in f"{refused.value} {refused.value.for_model}"
+def test_a_plain_function_needs_a_scope_only_for_a_mapped_payload_or_a_callers_key(fake):
+    with pytest.raises(qg.Misconfigured, match="besides its payload"):
+        qg.Gate().guard("allow.r", payload=lambda order: {})(refund)("A-1")
+    with pytest.raises(qg.Misconfigured, match="has a key"), qg.call_options(key="k"):
+        qg.Gate().guard("allow.r")(refund)("A-1")
+    assert list(fake.agent.intents()) == []
+    assert qg.Gate().guard("allow.r")(refund)("A-1") == "A-1"
 
 
-@pytest.mark.parametrize("released", ["7f6b8c5c", "48072b32"], indirect=True)
-@pytest.mark.parametrize("key", [None, "{order}"])
-@pytest.mark.parametrize("is_decorated", [False, True])
-def test_a_standing_approval_outlasts_an_upgrade(real, released, key, is_decorated):
-    client, old = Client(), released.Gate(real.endpoints, real.keys["agent"])
-
-    def refund(order):
-        return client.send()
-
-    refund = for_tenant(1, lambda order: 1) if is_decorated else refund
-    with pytest.raises(released.Held) as held:
-        old.guard("hold.r", key=key, action="refund", hold="raise")(refund)("A-1")
-    sample = real.reviewer.intent(held.value.intent_id)
-    until = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=1)
-    body = {"like": sample.id, "digest": sample.approval_digest, "max_intents": 1, "until": until}
-    real.reviewer.request("POST", "/v1/standing-approvals", body)
-    assert real.agent.guard("hold.r", key=key, action="refund", hold="raise")(refund)("A-2") == 1
+def test_each_tenant_gets_its_own_result_under_one_key(gate):
+    guard = gate.agent.guard("allow.r", key="invoice-{month}", scope=lambda _: tenant.get())
+    for name in ("acme", "globex", "acme"):
+        tenant.set(name)
+        assert guard(invoice)("may") == f"{name} may"
+    assert len(list(gate.agent.intents())) == 2
 
 
-@pytest.mark.parametrize("kind", SAME_PLACE)
-def test_a_retry_for_the_same_place_gets_the_recorded_result(fake, kind, recwarn):
-    first = keyed(fake, SAME_PLACE[kind](1))
-    assert (keyed(fake, SAME_PLACE[kind](1)), len(recwarn)) == (first, 0)
-    assert keyed(fake, SAME_PLACE[kind](2)) == first
-    assert len(list(fake.agent.intents())) == 1
-    warned = [one.filename for one in recwarn if "scope=" in str(one.message)]
-    warns = kind in ("token", "password in a URL", "connection", "id that is read")
-    assert warned == [__file__] * warns
-
-
-def test_another_credential_gets_the_approval_with_a_warning(fake):
-    def pay(token):
-        client = Client(token=token)
-        return fake.agent.guard("hold.r", key="k", action="pay", hold="raise")(
-            lambda: client.token
-        )()
-
-    with pytest.raises(qg.Held) as held:
-        pay("test")
-    fake.reviewer.approve(held.value.intent_id)
-    with warnings.catch_warnings(), pytest.raises(UserWarning):
-        warnings.simplefilter("error")
-        pay("live")
-    with pytest.warns(UserWarning, match=r"client\.token.*scope=") as caught:
-        assert pay("live") == "live"
-    assert "live" not in str(caught[0].message)
-
-
-@pytest.mark.parametrize("released", ["ed34ae8a"], indirect=True)
-def test_a_credential_that_another_process_has_used_gets_a_warning(fake, released):
-    write = as_a_whole(Client(token="a"))
-    keyed(SimpleNamespace(agent=released.Gate()), write)
-    with pytest.warns(UserWarning, match="scope="):
-        keyed(fake, write)
-
-
-@pytest.mark.filterwarnings("error::UserWarning")
-@pytest.mark.parametrize("released", ["ed34ae8a"], indirect=True)
-def test_a_key_is_found_whether_or_not_its_engine_has_been_used(fake, released, tmp_path):
-    def job(client, engine, key):
-        with Session(engine) as session:
-
-            def write():
-                session.execute(text("select 1"))
-                session.commit()
-
-            client.guard("allow.r", key=key)(write)()
-
-    warm, cold = (create_engine(f"sqlite:///{tmp_path}/shop.db") for _ in range(2))
-    for client, engine, key in [
-        (fake.agent, warm, "first cold"),
-        (fake.agent, warm, "first cold"),
-        (fake.agent, warm, "first warm"),
-        (fake.agent, cold, "first warm"),
-        (released.Gate(), warm, "released"),
-        (fake.agent, warm, "released"),
-    ]:
-        job(client, engine, key)
-    assert len(list(fake.agent.intents())) == 3
-
-
-def test_an_object_that_moves_to_another_tenant_does_not_get_the_first_result(fake):
-    write = by_method(client := Client(1))
-    keyed(fake, write)
-    client.tenant = 2
-    with pytest.raises(qg.KeyReused):
-        keyed(fake, write)
-
-
-@pytest.mark.parametrize(("tenant", "error"), [(1, qg.Misconfigured), (2, qg.Held)])
-def test_a_repeat_with_a_new_object_is_told_to_set_a_scope(gate, tenant, error):
-    send = gate.agent.guard("hold.r", hold="raise")(Client.send)
-    with pytest.raises(qg.Held) as held:
-        send(Client(1))
-    gate.reviewer.approve(held.value.intent_id)
-    with pytest.raises(error, match="scope="):
-        send(Client(tenant))
-
-
-@pytest.mark.filterwarnings("error")
-def test_a_default_that_is_named_like_a_credential_gets_a_warning():
+def test_a_default_that_is_named_like_a_credential_is_refused():
     def send(to, smtp_password="made up", max_tokens=5, page_token=""): ...
 
-    with pytest.warns(UserWarning, match=r'exclude=\["smtp_password"\]') as caught:
+    with pytest.raises(qg.Misconfigured, match=r'exclude=\["smtp_password"\]'):
         qg.Gate().guard("r")(send)
-    assert [warning.filename for warning in caught] == [__file__]
-    qg.Gate().guard("r", exclude=["smtp_password"])(send)
+    qg.Gate().guard("r", exclude=["smtp_password"], scope="")(send)
+
+
+class Billing:
+    """Release 0.3.0 infers a scope from this object, and from the closure around it."""
+
+    def __init__(self):
+        self.region, self.paid, self.fails = "eu", [], False
+
+    def guarded(self, client, resource, **options):
+        currency, paid = "EUR", self.paid.append
+
+        def pay(order):
+            paid(order)
+            if self.fails:
+                raise TimeoutError
+            return f"{self.region} {currency}"
+
+        return client.guard(resource, action="pay", hold="raise", **options)(pay)
+
+
+def leave(real, released, billing, state, key):
+    """Leaves a call of the released SDK in this state, and returns its resource."""
+    resource = "hold.r" if state in ("held", "approved") else "allow.r"
+    billing.fails = state == "in doubt"
+    with suppress(released.Held, released.InDoubt):
+        billing.guarded(released.Gate(real.endpoints, real.keys["agent"]), resource, key=key)("A-1")
+    if state == "approved":
+        real.reviewer.approve(real.held()[0].id)
+    billing.fails = False
+    return resource
+
+
+OPEN = [(state, key) for state in ("held", "approved", "in doubt") for key in (None, "k")]
+each_state = pytest.mark.parametrize(("state", "key"), [*OPEN, ("finished", "k")])
+
+
+def assert_continued(real, pay, billing, state):
+    if state == "in doubt":
+        with pytest.raises(qg.InDoubt):
+            pay("A-1")
+    else:
+        if state == "held":
+            with pytest.raises(qg.Held) as held:
+                pay("A-1")
+            real.reviewer.approve(held.value.intent_id)
+        assert pay("A-1") == "eu EUR"
+    assert (billing.paid, len(list(real.agent.intents()))) == (["A-1"], 1)
+
+
+@latest_release
+@each_state
+def test_an_empty_scope_continues_a_released_call(real, released, state, key):
+    resource = leave(real, released, billing := Billing(), state, key)
+    pay = billing.guarded(real.client(require_scope=True), resource, key=key, scope="")
+    assert_continued(real, pay, billing, state)
+
+
+@latest_release
+@each_state
+def test_a_released_call_stops_its_repeat_with_a_scope(real, released, state, key):
+    resource = leave(real, released, billing := Billing(), state, key)
+    error = qg.InDoubt if (state, key) == ("in doubt", None) else qg.Misconfigured
+    for scope in ("acme", "globex"):
+        with pytest.raises(error, match="without a scope"):
+            billing.guarded(real.agent, resource, key=key, scope=scope)("A-1")
+    # As the error advises.
+    pay = billing.guarded(real.client(require_scope=False), resource, key=key)
+    assert_continued(real, pay, billing, state)
+
+
+@latest_release
+@each_state
+@pytest.mark.parametrize("scope", ["", "acme"])
+def test_a_new_api_key_does_not_repeat_a_released_call(real, released, state, key, scope):
+    resource = leave(real, released, billing := Billing(), state, key)
+    client = qg.Gate(real.endpoints, rotate_key(real, real.agent))
+    with suppress(qg.GateError):
+        billing.guarded(client, resource, key=key, scope=scope)("A-1")
+    assert len(billing.paid) <= 1
+    assert len(list(client.intents())) == 1
+
+
+@latest_release
+def test_a_released_key_is_found_behind_any_number_of_intents(real, released):
+    leave(real, released, billing := Billing(), "finished", "k")
+    real.agent.batch([{"resource": "allow.r", "payload": {"n": n}} for n in range(1_000)])
+    with pytest.raises(qg.Misconfigured, match="new key"):
+        billing.guarded(real.agent, "allow.r", key="k", scope="globex")("A-1")
+    billing.guarded(real.agent, "allow.r", key="k2", scope="globex")("A-1")
+    assert billing.paid == ["A-1"] * 2
+
+
+def test_a_scope_can_be_added_once_the_open_call_is_cancelled(gate):
+    guard = functools.partial(gate.agent.guard, "hold.r", hold="raise")
+    with pytest.raises(qg.Held) as held:
+        guard()(refund)("A-1")
+    with pytest.raises(qg.Misconfigured, match="cancel that call") as refused:
+        guard(scope="acme")(refund)("A-1")
+    assert refused.value.intent_id == held.value.intent_id
+    gate.agent.cancel(refused.value.intent_id)
+    with pytest.raises(qg.Held):
+        guard(scope="acme")(refund)("A-1")
+
+
+@pytest.mark.parametrize("key", [None, "k"])
+def test_a_later_call_without_a_scope_does_not_strand_an_approval(gate, key):
+    guard = functools.partial(gate.agent.guard, "hold.r", hold="raise", key=key)
+    for scope in ("acme", ""):
+        with pytest.raises(qg.Held):
+            guard(scope=scope)(refund)("A-1")
+    gate.reviewer.approve(gate.held(2)[0].id)
+    assert guard(scope="acme")(refund)("A-1") == "A-1"
+
+
+@pytest.mark.parametrize(("scope", "key", "requests"), [("", "k", 2), ("a", None, 2), ("a", "k", 3)])
+def test_only_a_key_with_a_scope_takes_a_further_request(real, scope, key, requests):
+    with Server(lambda seen: seen.forward(real)) as proxy:
+        client = qg.Gate(proxy.url, real.keys["agent"])
+        client.guard("allow.r", action="a", scope=scope, key=key)(refund)("A-1")
+    assert (len(proxy.requests), len(list(real.agent.intents()))) == (requests, 1)

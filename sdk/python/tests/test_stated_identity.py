@@ -1,6 +1,5 @@
-"""`require_scope`, the lifetime of keys, and calls that come back after a deploy."""
+"""The lifetime of keys, and calls that come back after a deploy."""
 
-import functools
 import importlib
 import re
 import runpy
@@ -16,57 +15,18 @@ import quorum_gate as qg
 DAY = 86_400
 
 
-class Shop:
-    def refund(self, order):
-        return self
-
-
 def refund(order, limit=5, note=None):
     return order
 
 
-def with_default(order, shop=Shop()):  # noqa: B008
-    return shop
-
-
-def decorated(tenant):
-    return functools.wraps(refund)(lambda order: (tenant, order))
-
-
-@pytest.mark.parametrize(
-    ("function", "options"),
-    [
-        (Shop.refund, {}),
-        (Shop().refund, {}),
-        ((lambda tenant: lambda order: tenant)("acme"), {}),
-        (decorated("acme"), {}),
-        (functools.partial(refund, "A-1"), {}),
-        (with_default, {}),
-        (refund, {"exclude": ["note"]}),
-    ],
-)
-def test_require_scope_refuses_a_function_that_gets_more_than_its_payload(function, options):
-    guard = functools.partial(qg.Gate(require_scope=True).guard, "r", action="a", **options)
-    with pytest.raises(qg.Misconfigured, match="scope="):
-        guard()(function)
-    guard(scope="")(function)
-
-
-def test_require_scope_refuses_arguments_that_payload_may_leave_out(fake):
-    guard = fake.client(require_scope=True).guard("allow.r", payload=lambda order: {})
-    with pytest.raises(qg.Misconfigured, match="scope="):
-        guard(refund)("A-1")
-    assert list(fake.agent.intents()) == []
-
-
-def test_require_scope_keeps_the_keys_of_a_plain_function(fake):
-    for client in (fake.agent, fake.client(require_scope=True)):
-        assert client.guard("allow.r", key="{order}")(refund)("A-1") == "A-1"
+def test_an_empty_scope_keeps_the_keys_of_a_plain_function(fake):
+    assert fake.agent.guard("allow.r", key="{order}")(refund)("A-1") == "A-1"
+    assert qg.Gate().guard("allow.r", key="{order}", scope="")(refund)("A-1") == "A-1"
     assert len(list(fake.agent.intents())) == 1
 
 
 def by_guard(gate, lifetime):
-    gate.guard("allow.r", key="k", key_lifetime=lifetime, action="a")(refund)("A-1")
+    gate.guard("allow.r", key="k", key_lifetime=lifetime, action="a", scope="")(refund)("A-1")
 
 
 def by_block(gate, lifetime):
@@ -88,7 +48,7 @@ def by_batch(gate, lifetime):
 
 
 @pytest.mark.parametrize("write", [by_guard, by_block, by_call, by_submit])
-@pytest.mark.parametrize(("lifetime", "intents"), [(None, [1, 2, 3]), ("30d", [1, 1, 2])])
+@pytest.mark.parametrize(("lifetime", "intents"), [("24h", [1, 2, 3]), (None, [1, 1, 2])])
 def test_a_key_lasts_for_its_lifetime(fake, write, lifetime, intents):
     for days, count in zip([3, 28, 0], intents, strict=True):
         write(fake.agent, lifetime)
@@ -97,10 +57,22 @@ def test_a_key_lasts_for_its_lifetime(fake, write, lifetime, intents):
 
 
 @pytest.mark.parametrize("write", [by_guard, by_batch])
-def test_the_gate_gets_the_lifetime(real, write):
+@pytest.mark.parametrize(("stated", "sent"), [(None, "30d"), ("2d", "2d")])
+def test_the_gate_gets_the_lifetime(real, write, stated, sent):
     with Server(lambda seen: seen.forward(real)) as proxy:
-        write(qg.Gate(proxy.url, real.keys["agent"]), "30d")
-    assert len(proxy.sent("key_lifetime=30d")) == 1
+        write(qg.Gate(proxy.url, real.keys["agent"]), stated)
+    assert len(proxy.sent(f"key_lifetime={sent}")) == 1
+
+
+def test_a_key_outlasts_a_long_hold_and_a_random_key_asks_for_nothing(real):
+    with Server(lambda seen: seen.forward(real)) as proxy:
+        client = qg.Gate(proxy.url, real.keys["agent"])
+        client.run(qg.Call("allow.r", {}), len)
+        client.submit("allow.r", {})
+        client.batch([{"resource": "allow.r", "payload": {}}])
+        assert proxy.sent("key_lifetime") == []
+        client.run(qg.Call("allow.r", {"n": 1}, key="k", expires_in="30d"), len)
+    assert len(proxy.sent("key_lifetime=60d")) == 1
 
 
 def test_a_lifetime_needs_a_key_and_has_a_limit(gate):
@@ -112,7 +84,7 @@ def test_a_lifetime_needs_a_key_and_has_a_limit(gate):
 
 
 def rotated(real, client):
-    return qg.Gate(real.endpoints, rotate_key(real, client, overlap_seconds=0))
+    return qg.Gate(real.endpoints, rotate_key(real, client, overlap_seconds=0), require_scope=False)
 
 
 def test_an_approval_without_a_key_outlasts_a_rotation(real):
@@ -139,14 +111,15 @@ def test_a_doubt_without_a_key_outlasts_a_rotation(real, released, is_released, 
             writes.append(seller)
             raise TimeoutError
 
+    older = released.Gate(real.endpoints, real.keys["agent"]) if is_released else real.agent
     with pytest.raises(sdk.InDoubt) as first:
-        sdk.Gate(real.endpoints, real.keys["agent"]).guard("allow.r", scope=scope)(Bank().pay)("a")
+        older.guard("allow.r", scope=scope)(Bank().pay)("a")
     client = rotated(real, real.agent)
     with pytest.raises(qg.InDoubt) as second:
         client.guard("allow.r", scope=scope)(Bank().pay)("a")
     assert (writes, second.value.intent_id) == (["a"], first.value.intent_id)
-    if is_released:
-        # Its scope cannot be compared, so it stops the calls of all tenants.
+    if is_released or scope is None:
+        # Its scope is unknown, so it stops the calls of all tenants.
         real.reviewer.resolve(first.value.intent_id, "succeeded", reason="checked")
     with pytest.raises(qg.InDoubt, match="TimeoutError"):
         client.guard("allow.r", scope="us")(Bank().pay)("a")
@@ -170,7 +143,9 @@ def test_an_older_doubt_is_found_before_the_gate_has_indexed_twins(qgate_factory
 JOBS = """
 from quorum_gate import Gate
 
-@Gate({endpoints!r}, {api_key!r}).guard("allow.refunds", key="refund-{{order}}", **{options!r})
+gate = Gate({endpoints!r}, {api_key!r}, require_scope=False)
+
+@gate.guard("allow.refunds", key="refund-{{order}}", **{options!r})
 def refund(order, details):
     return "new"
 """

@@ -8,7 +8,6 @@ import threading
 import uuid
 from concurrent.futures import Future
 from contextlib import contextmanager
-from types import SimpleNamespace
 
 import parity
 import pytest
@@ -323,26 +322,29 @@ class SuspendScenarios(AdapterScenarios):
             agent.resume(paused)
         assert crm.writes.count(contacts(1)) == 3
 
-    def project_agent(self, crm, project, gate=None, person="ann"):
-        settings = {"project": project, "customer_email": person, "token": uuid.uuid4().hex}
+    def project_agent(self, crm, project, gate=None, **options):
+        settings = {"project": project, "token": uuid.uuid4().hex}
 
         def update_contacts(records: list[dict]) -> str:
             """Updates contacts."""
-            assert settings["customer_email"] and settings["token"]
+            assert settings["token"]
             return crm.write(project=settings["project"])
 
         function = as_async(update_contacts) if self.driver.is_async else update_contacts
-        return self.driver(gate or crm.dev.agent, function, crm.resource, crm.folder)
+        return self.driver(gate or crm.dev.agent, function, crm.resource, crm.folder, **options)
 
-    def test_a_resume_may_have_a_new_token_but_not_another_project_or_person(self, crm):
-        paused = self.project_agent(crm, "staging").call(contacts(3))
-        crm.dev.reviewer.approve(*paused.intent_ids)
-        with pytest.raises(Exception, match=r"built for another place.*differs in: .*project"):
-            self.project_agent(crm, "production").resume(paused)
-        with pytest.raises(Exception, match=r"differs in: .*customer_email"):
-            self.project_agent(crm, "staging", person="bob").resume(paused)
-        assert self.project_agent(crm, "staging").resume(paused) == "written"
-        assert (crm.writes, crm.phases()) == ([{"project": "staging"}], ["succeeded"])
+    @pytest.mark.parametrize("released", ["48072b32"], indirect=True)
+    @pytest.mark.parametrize("has_ended", [False, True])
+    def test_a_resume_with_an_added_scope_does_not_write_again(self, crm, released, has_ended):
+        with released_adapter(crm, self.driver, released) as gate:
+            paused = self.project_agent(crm, "staging", gate).call(contacts(3))
+            crm.dev.reviewer.approve(*paused.intent_ids)
+            if has_ended:
+                crm.dev.agent.resume(*paused.intent_ids, crm.resource, lambda _: crm.write())
+        with pytest.raises(Exception, match="without a scope"):
+            self.project_agent(crm, "staging", scope="acme").resume(paused)
+        assert self.project_agent(crm, "staging", scope="").resume(paused).startswith("written")
+        assert (len(crm.writes), crm.phases()) == (1, ["succeeded"])
 
     def test_a_run_that_the_released_sdk_paused_is_resumed(self, crm, released):
         with released_adapter(crm, self.driver, released) as gate:
@@ -414,28 +416,15 @@ class SharedCodeScenarios:
     def test_a_scope_may_be_a_text(self, crm):
         assert crm.agent(self.driver, scope="staging").call(contacts(1)) == "written"
 
-    def told_agent(self, crm, project, gate=None, kind=str):
-        place = project if kind is str else kind(project=project)
-
+    def told_agent(self, crm, project, gate=None):
         def update_contacts(records: list[dict]) -> str:
             """Updates contacts."""
-            return crm.write(place=str(place))
+            return crm.write(place=project)
 
         function = as_async(update_contacts) if self.driver.is_async else update_contacts
         agent = self.driver(gate or crm.dev.agent, function, crm.resource, crm.folder, hold="tell")
         agent.conversation = "one"
         return agent
-
-    @pytest.mark.parametrize("kind", [str, dict, SimpleNamespace])
-    def test_an_approval_for_one_project_is_not_used_in_another(self, crm, kind):
-        def call(project):
-            return self.told_agent(crm, project, kind=kind).call(contacts(3))
-
-        call("staging")
-        crm.dev.reviewer.approve(crm.intents()[0].id)
-        assert "Nothing was written" in call("production")
-        assert call("staging") == "written"
-        assert ["staging" in write["place"] for write in crm.writes] == [True]
 
     def test_a_call_that_the_released_sdk_began_is_continued(self, crm, released):
         with released_adapter(crm, self.driver, released) as gate:
@@ -443,15 +432,6 @@ class SharedCodeScenarios:
         crm.dev.reviewer.approve(crm.intents()[0].id)
         assert self.told_agent(crm, "staging").call(contacts(3)) == "written"
         assert len(crm.intents()) == 1
-
-    @pytest.mark.parametrize("released", ["7f6b8c5c", "48072b32"], indirect=True)
-    @pytest.mark.parametrize("kind", [str, dict])
-    def test_an_intent_keeps_its_kind_after_an_upgrade(self, crm, released, kind):
-        with released_adapter(crm, self.driver, released) as gate:
-            self.told_agent(crm, "staging", gate, kind).call(contacts(3))
-        self.told_agent(crm, "staging", None, kind).call(contacts(4))
-        new, old = (crm.dev.reviewer.intent(row.id).raw["metadata"] for row in crm.intents())
-        assert new["quorum_gate"].keys() == old["quorum_gate"].keys()
 
 
 class ProcessScenarios:

@@ -48,6 +48,8 @@ class Driver:
     """Whether the framework lets an exception of a tool end the run."""
     has_checkpoints = False
     """Whether the framework itself knows that a resumed run has ended."""
+    has_run_values = False
+    """Whether its runs have values of their own, and so need a scope."""
     conversation = None
     """If set, calls continue the conversation of this name."""
 
@@ -176,7 +178,7 @@ def die_after_write(module, name, folder, resource, state):
     driver = getattr(importlib.import_module(module), name)
     crm = Crm(None, folder, resource)
     crm.after_write = die
-    agent = crm.agent(driver, Gate(), short_lease(resource))
+    agent = crm.agent(driver, Gate(require_scope=False), short_lease(resource))
     agent.resume(Paused([], state)) if state else agent.call(contacts(1))
 
 
@@ -212,7 +214,7 @@ def broken_gate(fault):
     """A client of a gate that is `unreachable`, `slow`, or answers one of `NONSENSE`."""
 
     def client(port):
-        return Gate(f"http://127.0.0.1:{port}", "gate_sk_test", timeout=0.3)
+        return Gate(f"http://127.0.0.1:{port}", "gate_sk_test", timeout=0.3, require_scope=False)
 
     if fault in NONSENSE:
         with http_server(NONSENSE[fault]) as (port, _):

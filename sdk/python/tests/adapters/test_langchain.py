@@ -162,7 +162,7 @@ class TestToolNode(SuspendScenarios):
 
 def run_two_calls(folder, is_resumed):
     crm = Crm(None, folder, "crm.contacts")
-    gated = GateMiddleware(Gate(), {NAME: crm.resource})
+    gated = GateMiddleware(Gate(require_scope=False), {NAME: crm.resource})
     with SqliteSaver.from_conn_string(f"{folder}/checkpoints.db") as saver:
         agent = agent_of([tool(crm.function())], gated, saver)
         if not is_resumed:
@@ -203,7 +203,7 @@ def replay_two_calls(folder):
     crm = Crm(None, folder, "crm.contacts")
     with SqliteSaver.from_conn_string(f"{folder}/checkpoints.db") as saver:
         agent = agent_of(
-            [tool(crm.function())], GateMiddleware(Gate(), {NAME: crm.resource}), saver
+            [tool(crm.function())], GateMiddleware(Gate(require_scope=False), {NAME: crm.resource}), saver
         )
         replayed = told(agent.invoke(None, before_tools(agent, thread("t"))))
         assert list(map(is_replay, replayed)) == [True] * 2
@@ -295,40 +295,20 @@ def test_a_message_without_an_id_stops_the_run(crm):
     assert (crm.writes, crm.intents()) == ([], [])
 
 
-def test_an_approval_is_not_used_under_another_context(crm):
+def test_an_approval_is_not_used_under_another_scope(crm):
     @tool
     def update_contacts(records: list[dict], runtime: ToolRuntime[dict]) -> str:
         """Updates contacts."""
         return crm.write(**runtime.context)
 
-    agent, config = simple(crm, update_contacts), thread()
+    gated = GateMiddleware(crm.dev.agent, {NAME: crm.resource}, scope=lambda r: r.context["region"])
+    agent, config = agent_of([update_contacts], gated, InMemorySaver()), thread()
     first = agent.invoke(ask(contacts(3)), config, context={"region": "eu"})
     crm.dev.reviewer.approve(*intent_ids(first))
     with pytest.raises(KeyReused):
         agent.invoke(None, config, context={"region": "us"})
     agent.invoke(None, config, context={"region": "eu"})
     assert crm.writes == [{"region": "eu"}]
-
-
-@pytest.mark.parametrize("source", ["configurable", "context"])
-def test_an_approval_is_not_used_for_another_user_of_the_run(crm, source):
-    @tool
-    def update_contacts(records: list[dict], config: RunnableConfig) -> str:
-        """Updates contacts."""
-        return crm.write(user=(get_runtime().context or config["configurable"])["user_id"])
-
-    def run(given, user):
-        values = {"user_id": user, "request_id": uuid.uuid4().hex}
-        if source == "context":
-            return agent.invoke(given, config, context=values)
-        return agent.invoke(given, {"configurable": config["configurable"] | values})
-
-    agent, config = simple(crm, update_contacts), thread()
-    crm.dev.reviewer.approve(*intent_ids(run(ask(contacts(3)), "ann")))
-    with pytest.raises(Misconfigured, match=f"differs in: {source}.user_id"):
-        run(None, "bob")
-    run(None, "ann")
-    assert crm.writes == [{"user": "ann"}]
 
 
 def test_without_a_thread_only_a_repeat_in_the_history_joins(crm):

@@ -1,20 +1,17 @@
 """Guarded functions and tools that a node calls itself."""
 
 import asyncio
-import importlib
-import types
 from contextlib import nullcontext, suppress
 
 import pytest
 from adapter_support import contacts
-from langchain_core.runnables import RunnableConfig
 from langchain_core.tools import tool
 from langgraph.checkpoint.memory import InMemorySaver
 from langgraph.checkpoint.sqlite.aio import AsyncSqliteSaver
 from langgraph.graph import START, MessagesState, StateGraph
 from langgraph.pregel._runner import PregelRunner
 from langgraph.types import Command, interrupt
-from support import rotate_key
+from support import Server, rotate_key
 from test_langchain import NAME, agent_of, intent_ids, thread
 from test_langchain_graphs import approve_all, ask, invoke
 
@@ -34,7 +31,7 @@ def client_class(crm):
         def __init__(self, region):
             self.region = region
 
-        @crm.dev.agent.guard(crm.resource, hold="raise")
+        @crm.dev.agent.guard(crm.resource, hold="raise", scope="{self.region}")
         def update(self, records):
             return crm.write(region=self.region)
 
@@ -219,7 +216,7 @@ def test_a_resume_with_a_new_api_key_does_not_repeat_a_call(crm):
     gate, function = Gate(crm.dev.endpoints, crm.dev.register("rotated")), crm.function()
 
     def node(_):
-        assert gate.guard(crm.resource)(function)([]) == "written"
+        assert gate.guard(crm.resource, scope="eu")(function)([]) == "written"
         interrupt("Go on?")
 
     graph, config = graph_of_node(node), thread()
@@ -247,22 +244,40 @@ def test_a_resume_does_not_repeat_a_call_that_the_node_retried(crm):
     assert crm.phases() == ["succeeded", "rejected"]
 
 
-def test_a_resume_may_have_new_objects_but_not_other_settings(crm):
-    client, regions = client_class(crm), iter(["eu", "us", "eu"])
+@pytest.mark.parametrize("released", ["48072b32"], indirect=True)
+@pytest.mark.parametrize("scope", ["", None])
+def test_a_resume_with_an_added_scope_does_not_repeat_a_released_step(crm, released, scope):
+    gate, options = released.Gate(crm.dev.endpoints, crm.dev.keys["agent"]), {}
+
+    def payment(currency):
+        return lambda: crm.write(currency=currency)
 
     def node(_):
-        client(next(regions)).update([])
+        for currency in ("EUR", "USD"):
+            assert gate.guard(crm.resource, action="pay", **options)(payment(currency))()
         interrupt("Go on?")
 
     graph, config = graph_of_node(node), thread()
     graph.invoke(ask(), config)
-    with pytest.raises(Misconfigured, match="scope="):
+    gate, options = crm.dev.agent, {"scope": "acme"}
+    with pytest.raises(Misconfigured, match="without a scope"):
         graph.invoke(None, config)
+    options = {"scope": scope}
     graph.invoke(RESUME, config)
-    assert crm.writes == [{"region": "eu"}]
+    assert len(crm.writes) == 2
 
 
-def test_a_resume_with_other_settings_does_not_use_the_approval(crm):
+def test_a_step_and_a_tool_call_ask_for_keys_of_30_days(crm):
+    with Server(lambda seen: seen.forward(crm.dev)) as proxy:
+        gate = Gate(proxy.url, crm.dev.keys["agent"], require_scope=False)
+        update = gate.guard(crm.resource)(crm.function())
+        graph_of_node(lambda _: update([]) and {}).invoke(ask(), thread())
+        agent = agent_of([crm.function()], GateMiddleware(gate, {NAME: crm.resource}), None)
+        agent.invoke(ask((NAME, contacts(1))))
+    assert len(proxy.sent("key_lifetime=30d")) == 2
+
+
+def test_a_resume_with_another_scope_does_not_use_the_approval(crm):
     client, regions = client_class(crm), iter(["eu", "us"])
 
     def node(_):
@@ -300,52 +315,20 @@ def test_a_tool_that_is_safe_to_repeat_keeps_the_pause(crm, kind):
     assert crm.writes == ([contacts(3)] if kind == "read-only" else [{}, contacts(3)])
 
 
-tenancy = types.ModuleType("tenancy")
-exec(
-    "from langgraph.config import get_config\n"
-    "def current(): return get_config()['configurable']['tenant']\n"
-    "def run(): return get_config()['configurable']['run_id']",
-    vars(tenancy),
-)
+def update_contacts(records: list[dict]) -> str:
+    """Updates contacts."""
+    return "written"
 
 
-def test_a_resume_may_have_a_new_trace_but_not_another_tenant_for_a_helper(crm):
-    def update_contacts(records: list[dict], config: RunnableConfig) -> str:
-        """Updates contacts."""
-        return crm.write(tenant=tenancy.current(), trace=config["configurable"]["trace_id"])
+@pytest.mark.parametrize(("values", "context"), [({"tenant": "acme"}, None), ({}, {"user": "ann"})])
+def test_a_run_with_values_of_its_own_needs_a_scope(crm, values, context):
+    def run(**options):
+        gated = GateMiddleware(crm.dev.client(require_scope=True), {NAME: crm.resource}, **options)
+        config = {"configurable": {"thread_id": crm.resource, **values}}
+        agent = agent_of([update_contacts], gated, InMemorySaver())
+        agent.invoke(ask((NAME, contacts(1))), config, context=context)
 
-    def invoke_for(given, tenant, trace_id):
-        values = {"tenant": tenant, "trace_id": trace_id, "unread": trace_id}
-        return agent.invoke(given, {"configurable": {"thread_id": crm.resource, **values}})
-
-    gated = GateMiddleware(crm.dev.agent, {NAME: crm.resource})
-    agent = agent_of([update_contacts], gated, InMemorySaver())
-    crm.dev.reviewer.approve(*intent_ids(invoke_for(ask((NAME, contacts(3))), "acme", "t-1")))
-    with pytest.raises(Misconfigured, match=r"configurable\.tenant"):
-        invoke_for(None, "globex", "t-2")
-    invoke_for(None, "acme", "t-3")
-    assert crm.writes == [{"tenant": "acme", "trace": "t-3"}]
-
-
-@pytest.mark.parametrize(
-    ("released", "is_upgraded"),
-    [("48072b32", False), ("48072b32", True), ("f03a59ee", True), ("ed34ae8a", True)],
-    indirect=["released"],
-)
-def test_a_resume_may_have_another_run_id(crm, released, is_upgraded):
-    def update_contacts(records: list[dict]) -> str:
-        """Updates contacts."""
-        return crm.write(run=tenancy.run())
-
-    def invoke_with(gated, given, run_id):
-        config = {"configurable": {"thread_id": crm.resource, "run_id": run_id}}
-        return agent_of([update_contacts], gated, saver).invoke(given, config)
-
-    saver, tools = InMemorySaver(), {NAME: crm.resource}
-    first = gated = GateMiddleware(crm.dev.agent, tools)
-    if is_upgraded:
-        older = importlib.import_module(f"{released.__name__}.adapters.langchain")
-        first = older.GateMiddleware(released.Gate(crm.dev.endpoints, crm.dev.keys["agent"]), tools)
-    crm.dev.reviewer.approve(*intent_ids(invoke_with(first, ask((NAME, contacts(3))), "r-1")))
-    invoke_with(gated, None, "r-2")
-    assert (crm.writes, crm.phases()) == ([{"run": "r-2"}], ["succeeded"])
+    with pytest.raises(Misconfigured, match="in a run with"):
+        run()
+    run(scope="acme")
+    assert crm.phases() == ["succeeded"]

@@ -35,7 +35,7 @@ from agents.testing import ModelStep, ScriptedModel, assistant_message, function
 from preview_scenarios import PreviewScenarios
 from previewed import CLEARING, previewed_target
 from pydantic import BaseModel
-from scope_scenarios import ScopeScenarios
+from scope_scenarios import ScopeScenarios, update_contacts
 
 from quorum_gate import Misconfigured
 from quorum_gate.adapters.openai_agents import guard_tool, held_intents, wake
@@ -64,6 +64,7 @@ def gated(crm, tool, **options):
 
 class Sync(Driver):
     suspends = True
+    has_run_values = True
 
     def call(self, *calls):
         context = {"run": self.conversation or uuid.uuid4().hex}
@@ -214,22 +215,15 @@ def test_without_a_run_id_a_call_is_resumed_although_its_context_changed(crm):
     assert [intent.phase for intent in crm.intents()] == ["succeeded"] * 2
 
 
-def test_a_tool_that_reads_its_context_is_not_resumed_for_another_project(crm):
-    def update_contacts(context: RunContextWrapper[dict], records: list[Contact]) -> str:
-        return crm.write(project=context.context["project"])
+def test_a_run_with_a_context_needs_a_scope(crm):
+    def run(**options):
+        tool = function_tool(update_contacts, strict_mode=False)
+        gate = crm.dev.client(require_scope=True)
+        return asyncio.run(start(agent_of(guard_tool(gate, tool, crm.resource, **options)), contacts(1)))
 
-    async def resume(**context):
-        state = await RunState.from_string(agent, saved, context_override=context)
-        await Runner.run(agent, await wake(state))
-
-    agent = gated(crm, function_tool(update_contacts))
-    paused = Runner.run_sync(agent, json.dumps([contacts(3)]), context={"project": "staging"})
-    saved = paused.to_state().to_string()
-    crm.dev.reviewer.approve(crm.intents()[0].id)
-    with pytest.raises(Exception, match=r"differs in: context\.project"):
-        asyncio.run(resume(project="production"))
-    asyncio.run(resume(project="staging", customer_id="found later"))
-    assert crm.writes == [{"project": "staging"}]
+    with pytest.raises(Exception, match="in a run with a context"):
+        run()
+    assert run(scope="acme").final_output == "written"
 
 
 def test_a_run_id_may_be_a_text_and_tell_needs_one(crm):

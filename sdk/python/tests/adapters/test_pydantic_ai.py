@@ -3,7 +3,6 @@ import json
 import uuid
 from dataclasses import dataclass, field
 from datetime import date
-from operator import attrgetter
 from typing import Annotated
 
 import pytest
@@ -30,7 +29,7 @@ from pydantic_ai.messages import (
     repair_messages,
 )
 from pydantic_ai.models.function import FunctionModel
-from scope_scenarios import ScopeScenarios
+from scope_scenarios import ScopeScenarios, update_contacts
 
 from quorum_gate import Misconfigured
 from quorum_gate.adapters.pydantic_ai import GateCapability
@@ -140,8 +139,11 @@ def test_a_call_id_that_is_reused_in_a_later_turn_is_another_call(crm):
     assert len(crm.writes) == 2
 
 
-def test_other_deps_in_one_conversation_do_not_use_an_approval(crm):
-    agent = gated(crm)
+def test_a_run_with_deps_needs_a_scope_which_keeps_approvals_apart(crm):
+    gate, tools = crm.dev.client(require_scope=True), {"update_contacts": crm.resource}
+    with pytest.raises(Misconfigured, match="in a run with deps"):
+        agent_of(update_contacts, GateCapability(gate, tools)).run_sync(ask(contacts(3)), deps="eu")
+    agent = agent_of(crm.function(), GateCapability(gate, tools, scope=lambda ctx: ctx.deps))
     first = agent.run_sync(ask(contacts(3)), deps="eu", conversation_id="one")
     crm.dev.reviewer.approve(*intent_ids(first))
     agent.run_sync(ask(contacts(3)), deps="us", conversation_id="one")
@@ -317,24 +319,6 @@ def test_a_misspelled_name_stops_the_run(crm):
     with pytest.raises(Misconfigured, match="no tool 'update_contact'"):
         agent_of(crm.function(), capability).run_sync(ask(contacts(3)))
     assert crm.writes == []
-
-
-def test_a_resume_with_the_deps_of_another_tenant_writes_nothing(crm):
-    def resume(tenant):
-        results = paused.output.build_results(approve_all=True)
-        deps = {"tenant": tenant, "token": "new"}
-        history = paused.all_messages()
-        return agent.run_sync(message_history=history, deferred_tool_results=results, deps=deps)
-
-    def update_contacts(ctx: RunContext[dict], records: list[dict]) -> str:
-        return crm.write(**attrgetter("deps")(ctx))
-
-    agent = gated(crm, update_contacts)
-    paused = agent.run_sync(ask(contacts(3)), deps={"tenant": "ann", "token": "old"})
-    crm.dev.reviewer.approve(*intent_ids(paused))
-    with pytest.raises(Misconfigured, match="another place or person"):
-        resume("bob")
-    assert resume("ann").output == "written"
 
 
 def test_importing_the_adapter_changes_nothing(crm):

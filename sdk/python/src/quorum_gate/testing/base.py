@@ -13,6 +13,9 @@ from .._settings import read_endpoints
 from ..client import AsyncGate, BaseGate, Gate
 from ..models import Intent
 
+# The functions in a test are usually closures.
+_ONE_TENANT: dict[str, Any] = {"require_scope": False}
+
 
 class LocalGate:
     """A gate on this machine.
@@ -32,12 +35,12 @@ class LocalGate:
         return {"QGATE_ENDPOINT": ",".join(self.endpoints), "QGATE_API_KEY": self.keys["agent"]}
 
     def client(self, role: str = "agent", **options: Any) -> Gate:
-        """A new client with the key of this role; `options` are those of `Gate`."""
-        return Gate(self.endpoints, self.keys[role], **options)
+        """A new client of one tenant with the key of this role; `options` are those of `Gate`."""
+        return Gate(self.endpoints, self.keys[role], **(_ONE_TENANT | options))
 
     def async_client(self, role: str = "agent", **options: Any) -> AsyncGate:
         """The same for asyncio."""
-        return AsyncGate(self.endpoints, self.keys[role], **options)
+        return AsyncGate(self.endpoints, self.keys[role], **(_ONE_TENANT | options))
 
     @functools.cached_property
     def agent(self) -> Gate:
