@@ -59,7 +59,7 @@ REFUND_JSON = {"order_id": 1, "at": "2026-01-02T12:00:00Z", "tags": list("abcd")
 
 
 def payload_of(function, *args, options=None, **kwargs):
-    guarded = qg.Gate().guard("r", **options or {})(function)
+    guarded = qg.Gate(require_scope=False).guard("r", **options or {})(function)
     return qg.guard_of(guarded).call(*args, **kwargs).arguments
 
 
@@ -330,7 +330,7 @@ def test_frameworks_see_the_function_as_it_was_written():
     async def write(line: "Line", count: int = 1) -> int:
         """Writes a line."""
 
-    guarded = qg.Gate().guard("r")(write)
+    guarded = qg.Gate(require_scope=False).guard("r")(write)
     assert inspect.signature(guarded) == inspect.signature(write)
     assert typing.get_type_hints(guarded) == {"line": Line, "count": int, "return": int}
     assert (guarded.__name__, guarded.__doc__) == ("write", "Writes a line.")

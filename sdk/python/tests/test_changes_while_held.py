@@ -82,9 +82,6 @@ def work_on(tool, order):
 @pytest.mark.parametrize(
     ("scope", "change", "refusal"),
     [
-        (None, move, "self.project changed"),
-        (None, move_client, None),
-        (None, work_on, None),
         ("{self.project}", move, "the scope changed"),
         (lambda self, order: self.project, move, "the scope changed"),
         ("{self.project}", move_client, None),
@@ -104,7 +101,7 @@ def test_a_call_does_not_follow_its_object_to_another_place(fake, caplog, scope,
 
 
 def test_a_repeat_does_not_take_the_approval_to_another_place(gate):
-    tool = deployer(gate.agent, hold="raise")
+    tool = deployer(gate.agent, hold="raise", scope="{self.project}")
     with pytest.raises(qg.Held) as held:
         tool.deploy({"zone": "a"})
     gate.reviewer.approve(held.value.intent_id)

@@ -67,10 +67,14 @@ def test_blocks_nest_and_the_guard_wins(gate):
 
 def test_without_context_none_is_sent(fake):
     with Server(lambda seen: seen.forward(fake)) as proxy, qg.call_context():
-        client = qg.Gate(proxy.url, fake.keys["agent"])
+        client = qg.Gate(proxy.url, fake.keys["agent"], require_scope=False)
         client.submit("allow.notes", {}, context={})
         client.guard("allow.notes", action="note", context=lambda: None)(lambda: 1)()
-    bodies = [json.loads(seen.body) for seen in proxy.requests if seen.path == "/v1/intents"]
+    bodies = [
+        json.loads(seen.body)
+        for seen in proxy.requests
+        if seen.path.partition("?")[0] == "/v1/intents"
+    ]
     assert ["context" in body for body in bodies] == [False, False]
 
 

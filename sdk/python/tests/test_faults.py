@@ -221,7 +221,7 @@ def test_a_feed_that_announces_an_approval_permits_nothing(real, serve):
 KILLED = """
 import os, signal, quorum_gate
 
-@quorum_gate.Gate().guard("allow.notes", key="k", lease=5)
+@quorum_gate.Gate().guard("allow.notes", key="k", scope="", lease=5)
 def write(n):
     print("written", flush=True)
     os.kill(os.getpid(), signal.SIGKILL)

@@ -64,7 +64,7 @@ def test_a_write_takes_three_entries_and_one_request(real):
         destination(real, "allow") as (resource, writes),
         Server(lambda s: patiently(s, real)) as proxy,
     ):
-        client = qg.Gate(proxy.url, real.keys["agent"])
+        client = qg.Gate(proxy.url, real.keys["agent"], require_scope=False)
         first = guarded(client, resource, 1)
         # The gate confirms that read while it makes the write.
         assert take_routes(proxy) == [SUBMIT, READ, LOCAL_ORDER, LOCAL_ORDER]
@@ -82,7 +82,7 @@ def test_a_failure_comes_with_the_submit_too(real):
         destination(real, "allow", refusals.pop) as (resource, _),
         Server(lambda seen: patiently(seen, real)) as proxy,
     ):
-        client = qg.Gate(proxy.url, real.keys["agent"])
+        client = qg.Gate(proxy.url, real.keys["agent"], require_scope=False)
         write(client, resource, 1)
         take_routes(proxy)
         with pytest.raises(qg.NotDone, match="400"):
@@ -113,7 +113,7 @@ def test_more_calls_than_may_wait_get_their_results_from_a_slow_target(real):
         release.wait(DEADLINE)
 
     with destination(real, "allow", slowly) as (resource, writes), Server(hurried) as proxy:
-        client = qg.Gate(proxy.url, real.keys["agent"])
+        client = qg.Gate(proxy.url, real.keys["agent"], require_scope=False)
         first = write(client, resource, 0)
         release.clear()
         calls = [background(write, client, resource, n) for n in range(1, 11)]
@@ -132,7 +132,7 @@ def test_a_lost_answer_says_that_the_write_may_have_happened(real, call, kind):
         return None if is_lost.is_set() else answer
 
     with destination(real, "allow") as (resource, writes), Server(lose_answers) as proxy:
-        client = qg.Gate(proxy.url, real.keys["agent"], timeout=SHORT_TIMEOUT)
+        client = qg.Gate(proxy.url, real.keys["agent"], timeout=SHORT_TIMEOUT, require_scope=False)
         first = call(client, resource, 1)
         is_lost.set()
         with pytest.raises(kind, match="key") as lost:
@@ -153,7 +153,9 @@ def test_a_guard_names_its_intent_if_the_gate_stops_during_the_write(real):
         return None if has_stopped.is_set() else answer
 
     with destination(real, "allow") as (resource, writes), Server(stop_at_the_first_wait) as proxy:
-        client = qg.Gate(proxy.url, real.keys["agent"], timeout=SHORT_TIMEOUT, max_outage=0)
+        client = qg.Gate(
+            proxy.url, real.keys["agent"], timeout=SHORT_TIMEOUT, max_outage=0, require_scope=False
+        )
         guarded(client, resource, 1)
         is_doomed.set()
         with pytest.raises(qg.InDoubt) as doubt:
@@ -179,7 +181,9 @@ def test_a_waiter_learns_of_a_decision_without_a_confirmed_read(real, decision):
 
     intent = real.agent.submit("hold.notes", {"n": 1})
     with Server(forward) as proxy:
-        waiting = background(qg.Gate(proxy.url, real.keys["agent"]).wait, intent.id)
+        waiting = background(
+            qg.Gate(proxy.url, real.keys["agent"], require_scope=False).wait, intent.id
+        )
         is_waiting.wait(DEADLINE)
         decided = getattr(real.reviewer, decision)(intent.id)
         assert waiting.result(DEADLINE).phase == decided.phase
@@ -197,7 +201,7 @@ def test_a_waiter_reads_again_if_no_node_reaches_the_index_of_the_feed(real):
 
     intent = real.agent.submit("hold.notes", {"n": 1})
     with Server(restored) as proxy:
-        client = qg.Gate(proxy.url, real.keys["agent"], timeout=2)
+        client = qg.Gate(proxy.url, real.keys["agent"], timeout=2, require_scope=False)
         waiting = background(client.wait, intent.id)
         is_waiting.wait(DEADLINE)
         real.reviewer.approve(intent.id)
@@ -209,7 +213,9 @@ def test_an_approved_write_is_not_claimed_by_its_caller(real):
         destination(real, "hold") as (resource, writes),
         Server(lambda s: patiently(s, real)) as proxy,
     ):
-        call = background(write, qg.Gate(proxy.url, real.keys["agent"]), resource, 1)
+        call = background(
+            write, qg.Gate(proxy.url, real.keys["agent"], require_scope=False), resource, 1
+        )
         real.reviewer.approve(real.held()[0].id)
         call.result(DEADLINE)
         confirmed = [route for route in take_routes(proxy) if not route.endswith("stale")]

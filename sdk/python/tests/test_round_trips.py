@@ -20,7 +20,7 @@ def routes(proxy):
 
 
 def writer(client, form, writes, **options):
-    """A guarded write. A method has twins: the same call on another object."""
+    """A guarded write. A method asks for twins, which an older SDK may have left."""
     if form == "function":
         return lambda n: client.run(qg.Call("allow.notes", {"n": n}, **options), writes.append)
 
@@ -38,7 +38,7 @@ each_form = pytest.mark.parametrize("form", ["function", "method"])
 @each_form
 def test_an_allowed_call_takes_two_requests_and_two_log_entries(real, form):
     with Server(lambda seen: seen.forward(real)) as proxy:
-        writer(qg.Gate(proxy.url, real.keys["agent"]), form, writes := [])(1)
+        writer(qg.Gate(proxy.url, real.keys["agent"], require_scope=False), form, writes := [])(1)
     assert (writes, routes(proxy)) == ([{"n": 1}], [SUBMIT, REPORT])
     (intent,) = real.agent.intents()
     entries = list(real.reviewer.audit(intent=intent.id))
@@ -47,7 +47,7 @@ def test_an_allowed_call_takes_two_requests_and_two_log_entries(real, form):
 
 def test_only_a_guarded_call_asks_for_a_minimal_answer(real):
     with Server(lambda seen: seen.forward(real)) as proxy:
-        client = qg.Gate(proxy.url, real.keys["agent"])
+        client = qg.Gate(proxy.url, real.keys["agent"], require_scope=False)
         writer(client, "function", [])(1)
         intent = client.submit("allow.notes", {"n": 2})
     preferred = [seen.headers["Prefer"] for seen in proxy.requests]
@@ -60,12 +60,12 @@ def test_two_clients_under_one_key_get_one_claim(real):
 
     def together(seen):
         answer = seen.forward(real)
-        if seen.path == "/v1/intents":
+        if seen.path.partition("?")[0] == "/v1/intents":
             both_answered.wait(DEADLINE)
         return answer
 
     with Server(together) as proxy:
-        clients = [qg.Gate(proxy.url, real.keys["agent"]) for _ in range(2)]
+        clients = [qg.Gate(proxy.url, real.keys["agent"], require_scope=False) for _ in range(2)]
         calls = [background(writer(one, "function", writes, key="k"), 1) for one in clients]
         for call in calls:
             call.result(DEADLINE)
@@ -84,7 +84,9 @@ def test_two_equal_calls_that_overlap_write_once_only_if_they_join(real, form, j
         return answer
 
     with Server(together) as proxy:
-        write = writer(qg.Gate(proxy.url, real.keys["agent"]), form, writes, join=join)
+        write = writer(
+            qg.Gate(proxy.url, real.keys["agent"], require_scope=False), form, writes, join=join
+        )
         for call in [background(write, 1) for _ in range(2)]:
             call.result(DEADLINE)
     assert len(writes) == (1 if join else 2)
@@ -115,7 +117,7 @@ def test_a_retry_gets_the_order_of_a_submit_that_had_no_answer(real, form, phase
 
     has_expired = "failed" in phases
     with Server(lose_answers) as proxy:
-        client = qg.Gate(proxy.url, real.keys["agent"], timeout=SHORT_TIMEOUT)
+        client = qg.Gate(proxy.url, real.keys["agent"], timeout=SHORT_TIMEOUT, require_scope=False)
         write = writer(client, form, writes, lease=5 if has_expired else 60)
         with pytest.raises(qg.Unavailable):
             write(1)
@@ -143,7 +145,7 @@ def test_a_call_that_is_cancelled_during_its_submit_can_be_repeated(real):
         await asyncio.wait([task])
 
     with Server(delay) as proxy:
-        asyncio.run(cancel(qg.Gate(proxy.url, real.keys["agent"])))
+        asyncio.run(cancel(qg.Gate(proxy.url, real.keys["agent"], require_scope=False)))
         release.set()
         assert real.agent.run(call, lambda _: 1) == 1
 
@@ -168,7 +170,13 @@ def test_a_call_returns_before_a_background_report_and_an_equal_one_waits_for_it
         await again
 
     with Server(delay_reports) as proxy:
-        client = qg.Gate(proxy.url, real.keys["agent"], timeout=300, report_in_background=True)
+        client = qg.Gate(
+            proxy.url,
+            real.keys["agent"],
+            timeout=300,
+            report_in_background=True,
+            require_scope=False,
+        )
         asyncio.run(asyncio.wait_for(on_off_on(client), DEADLINE))
         for intent in real.agent.intents():
             assert real.agent.wait(intent.id, until="done").phase == "succeeded"

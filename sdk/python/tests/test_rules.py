@@ -110,7 +110,9 @@ def test_a_submit_outlasts_a_look_up_that_times_out(shop, real):
     ended = threading.Event()
     shop.answer = lambda: ended.wait(DEADLINE) and None
     with Server(lambda seen: seen.forward(real)) as proxy, pytest.raises(qg.Held):
-        shop.refund(5, qg.Gate([proxy.url] * 5, real.keys["agent"]), hold="raise")
+        shop.refund(
+            5, qg.Gate([proxy.url] * 5, real.keys["agent"], require_scope=False), hold="raise"
+        )
     ended.set()
     assert [json.loads(seen.body)["resource"] for seen in proxy.requests] == [shop.resource]
 

@@ -163,7 +163,7 @@ def test_a_new_api_key_does_not_repeat_a_released_call(real, released, state, ke
 @latest_release
 def test_a_released_key_is_found_behind_any_number_of_intents(real, released):
     leave(real, released, billing := Billing(), "finished", "k")
-    real.agent.batch([{"resource": "allow.r", "payload": {"n": n}} for n in range(1_000)])
+    real.agent.batch([{"resource": "allow.r", "payload": "forbidden"}] * 1_000)
     with pytest.raises(qg.Misconfigured, match="new key"):
         billing.guarded(real.agent, "allow.r", key="k", scope="globex")("A-1")
     billing.guarded(real.agent, "allow.r", key="k2", scope="globex")("A-1")
@@ -192,7 +192,9 @@ def test_a_later_call_without_a_scope_does_not_strand_an_approval(gate, key):
     assert guard(scope="acme")(refund)("A-1") == "A-1"
 
 
-@pytest.mark.parametrize(("scope", "key", "requests"), [("", "k", 2), ("a", None, 2), ("a", "k", 3)])
+@pytest.mark.parametrize(
+    ("scope", "key", "requests"), [("", "k", 2), ("a", None, 2), ("a", "k", 3)]
+)
 def test_only_a_key_with_a_scope_takes_a_further_request(real, scope, key, requests):
     with Server(lambda seen: seen.forward(real)) as proxy:
         client = qg.Gate(proxy.url, real.keys["agent"])

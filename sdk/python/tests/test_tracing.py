@@ -42,7 +42,7 @@ def test_a_call_has_a_span_with_a_child_around_the_function(real, spans, is_asyn
             return asyncio.run(gate.arun(HELD, perform)) if is_async else gate.run(HELD, perform)
 
     with Server(lambda seen: seen.forward(real)) as proxy:
-        running = background(agent, qg.Gate(proxy.url, real.keys["agent"]))
+        running = background(agent, qg.Gate(proxy.url, real.keys["agent"], require_scope=False))
         intent = real.reviewer.approve(real.held()[0].id)
         active = running.result(DEADLINE)
     (parent,), (call,), (run,) = map(spans, ["agent", "gate.call", "gate.run"])
@@ -65,7 +65,9 @@ def test_the_plain_client_passes_on_the_active_span(real, spans):
 
 def test_without_a_provider_no_header_is_sent(real):
     with Server(lambda seen: seen.forward(real)) as proxy:
-        qg.Gate(proxy.url, real.keys["agent"]).run(qg.Call("allow.notes", {}), len)
+        qg.Gate(proxy.url, real.keys["agent"], require_scope=False).run(
+            qg.Call("allow.notes", {}), len
+        )
     assert [seen.headers["traceparent"] for seen in proxy.requests] == [None, None]
 
 

@@ -27,14 +27,12 @@ from langchain.tools import InjectedState, ToolRuntime
 from langchain_core.language_models import BaseChatModel
 from langchain_core.messages import AIMessage, ToolMessage
 from langchain_core.outputs import ChatGeneration, ChatResult
-from langchain_core.runnables import RunnableConfig
 from langchain_core.tools import StructuredTool, Tool, ToolException, tool
 from langgraph.checkpoint.memory import InMemorySaver
 from langgraph.checkpoint.sqlite import SqliteSaver
 from langgraph.checkpoint.sqlite.aio import AsyncSqliteSaver
 from langgraph.graph import START, MessagesState, StateGraph, add_messages
 from langgraph.prebuilt import ToolNode, tools_condition
-from langgraph.runtime import get_runtime
 from langgraph.types import Command
 from preview_scenarios import PreviewScenarios
 from pydantic import BaseModel, Field
@@ -203,7 +201,9 @@ def replay_two_calls(folder):
     crm = Crm(None, folder, "crm.contacts")
     with SqliteSaver.from_conn_string(f"{folder}/checkpoints.db") as saver:
         agent = agent_of(
-            [tool(crm.function())], GateMiddleware(Gate(require_scope=False), {NAME: crm.resource}), saver
+            [tool(crm.function())],
+            GateMiddleware(Gate(require_scope=False), {NAME: crm.resource}),
+            saver,
         )
         replayed = told(agent.invoke(None, before_tools(agent, thread("t"))))
         assert list(map(is_replay, replayed)) == [True] * 2

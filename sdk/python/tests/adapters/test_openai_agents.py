@@ -219,7 +219,9 @@ def test_a_run_with_a_context_needs_a_scope(crm):
     def run(**options):
         tool = function_tool(update_contacts, strict_mode=False)
         gate = crm.dev.client(require_scope=True)
-        return asyncio.run(start(agent_of(guard_tool(gate, tool, crm.resource, **options)), contacts(1)))
+        return asyncio.run(
+            start(agent_of(guard_tool(gate, tool, crm.resource, **options)), contacts(1))
+        )
 
     with pytest.raises(Exception, match="in a run with a context"):
         run()

@@ -80,9 +80,11 @@ def unscoped_calls(call: Call) -> list[Call]:
     origin, found = call.origin, [call]
     if origin.unscoped_known is not None:
         # The further calls of a guarded tool have a number after the adapter's key.
-        key = origin.unscoped_key and origin.unscoped_key + "".join(f"{call.key}".partition("#")[1:])
+        key = call.key
+        if key and origin.unscoped_key:
+            key = origin.unscoped_key + key[len(origin.unscoped_key) :]
         bare = changed(origin, known=origin.unscoped_known, unscoped_known=None)
-        found.append(changed(call, key=key or call.key, origin=bare))
+        found.append(changed(call, key=key, origin=bare))
     if call.scope or origin.step != origin.unscoped_step:
         step = origin.unscoped_step
         found += [changed(one, scope="", origin=changed(one.origin, step=step)) for one in found]

@@ -45,7 +45,7 @@ class Request:
     path: str
     query: dict[str, str]
     bearer: str
-    key: str | None
+    keys: list[str]
     content: bytes
     run: str = ""
     names_start: bool = False
@@ -113,10 +113,11 @@ class Ledger:
         request.context = _checked_context(request.body.pop("context", None))
         with self._changed:
             self._tick()
-            slot = (request.bearer, request.path, request.key or "")
+            slots = [(request.bearer, request.path, key) for key in request.keys]
             key_seconds = _key_seconds(request)
-            if slot in self._replies and not self._is_forgotten(self._replies[slot][2]):
-                body, status, reply = self._replies[slot]
+            for body, status, reply in filter(None, map(self._replies.get, slots)):
+                if self._is_forgotten(reply):
+                    continue
                 if not same(body, request.body):
                     raise Problem(422, "idempotency_key_reused", "the key has another body")
                 return status, reply, True
@@ -125,8 +126,7 @@ class Ledger:
             if route is Ledger._submit:
                 intent = self._intents[reply["intentId"]]
                 intent.key_seconds = max(intent.key_seconds, key_seconds)
-            if request.key:
-                self._replies[slot] = (request.body, status, reply)
+            self._replies |= dict.fromkeys(slots, (request.body, status, reply))
             self._tick()
             return status, reply, False
 
@@ -427,7 +427,7 @@ def _key_seconds(request: Request) -> float:
     if "key_lifetime" not in request.query:
         return KEY_SECONDS
     seconds = _seconds(request.query["key_lifetime"])
-    if seconds > KEY_SECONDS_MAX or not request.key:
+    if seconds > KEY_SECONDS_MAX or not request.keys:
         raise Problem(400, "invalid_request", "key_lifetime needs a key, and is at most 90d")
     return max(seconds, KEY_SECONDS)
 

@@ -94,7 +94,7 @@ class _Handler(BaseHTTPRequestHandler):
             path=url.path,
             query=dict(parse_qsl(url.query)),
             bearer=self.headers.get("Authorization", "").removeprefix("Bearer "),
-            key=self.headers.get("Gate-Call-Key") or self.headers.get("Idempotency-Key"),
+            keys=list(filter(None, map(self.headers.get, ("Idempotency-Key", "Gate-Call-Key")))),
             content=content,
             run=unquote(self.headers.get("Gate-Run", "")),
             names_start="Gate-Run-Start" in self.headers,
