@@ -50,7 +50,7 @@ def test_greenlets_see_no_event_loop_and_do_not_wait_for_each_other(fake):
 WORKERS = """
 import joblib, quorum_gate as qg
 
-gate = qg.Gate(not_done=KeyError)
+gate = qg.Gate(not_done=KeyError, require_scope=False)
 
 @gate.guard("allow.notes")
 def write(number):

@@ -260,7 +260,7 @@ KILLED_METHOD = """
 import os, signal, quorum_gate
 
 class Crm:
-    @quorum_gate.Gate().guard("allow.notes", lease=5)
+    @quorum_gate.Gate().guard("allow.notes", scope="", lease=5)
     def write(self, n):
         print("written", flush=True)
         os.kill(os.getpid(), signal.SIGKILL)
