@@ -27,7 +27,9 @@ def cancel_during_claim(gate, write):
         return answer
 
     async def main():
-        task = asyncio.create_task(write(qg.Gate(proxy.url, gate.keys["agent"], require_scope=False)))
+        task = asyncio.create_task(
+            write(qg.Gate(proxy.url, gate.keys["agent"], require_scope=False))
+        )
         (intent,) = await asyncio.to_thread(gate.held)
         gate.reviewer.approve(intent.id)
         await asyncio.to_thread(claimed.wait, DEADLINE)

@@ -46,7 +46,9 @@ def test_500_held_calls_share_one_connection_and_leave_the_loop_running(real):
 
     writes = []
     with Server(watch) as proxy:
-        assert asyncio.run(main(qg.AsyncGate(proxy.url, real.keys["agent"]))) == list(range(500))
+        assert asyncio.run(
+            main(qg.AsyncGate(proxy.url, real.keys["agent"], require_scope=False))
+        ) == list(range(500))
     assert sorted(writes) == list(range(500))
     assert max(most_polls) == 1
     assert not [seen for seen in proxy.sent("/v1/intents/") if "wait=" in seen.path]
