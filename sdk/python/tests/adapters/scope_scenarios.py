@@ -1,7 +1,5 @@
 """What a scope means in every framework. A test class names its `driver`."""
 
-from contextlib import suppress
-
 import pytest
 from adapter_scenarios import released_adapter
 from adapter_support import as_async, contacts
@@ -56,9 +54,12 @@ class ScopeScenarios:
         with released_adapter(crm, self.driver, released) as gate:
             self.told(crm, gate)
         crm.dev.reviewer.approve(crm.intents()[0].id)
-        # CrewAI tells the model instead.
-        with suppress(Misconfigured):
-            assert "without a scope" in self.told(crm, crm.dev.agent, scope="acme")
+        try:
+            told = self.told(crm, crm.dev.agent, scope="acme")
+        except Exception as error:
+            # Only CrewAI goes on, and OpenAI Agents wraps the error.
+            told = str(error)
+        assert "without a scope" in told
         assert (crm.writes, crm.phases()) == ([], ["allowed"])
         assert self.told(crm, crm.dev.agent, scope=scope) == "written"
         assert crm.phases() == ["succeeded"]
