@@ -5,8 +5,7 @@
 
 import type { Client } from "../client/client.js";
 import type { Intent } from "../client/models.js";
-import { randomKey } from "../client/transport.js";
-import { KeyReused, Misconfigured, Refused } from "../errors.js";
+import { Misconfigured } from "../errors.js";
 import { same } from "../json.js";
 import type { AnyCall } from "./call.js";
 import { isOpen } from "./gate-writes.js";
@@ -55,22 +54,9 @@ export async function unscopedTwin(
   return found;
 }
 
-/** Asks with a submit that the gate never accepts. It looks at the key before it says why. */
 async function hasLiveKey(client: Client, call: AnyCall): Promise<boolean> {
   const { key } = call.request("");
   if (key === undefined) return false;
-  const body = { resource: "quorum-gate.key-check", trigger: "write", payload: {} };
-  const headers = {
-    "gate-call-key": key,
-    "gate-run": "key-check",
-    "gate-run-start": "f".repeat(16),
-  };
-  try {
-    await client.sendSubmit(body, { key: randomKey(), headers, signal: call.options.signal });
-  } catch (error) {
-    if (error instanceof KeyReused) return true;
-    if (error instanceof Refused && error.code === "start_superseded") return false;
-    throw error;
-  }
-  throw new Misconfigured("the gate did not get the Gate-* headers. Let your proxy forward them");
+  const path = `/v1/call-keys/${encodeURIComponent(key)}`;
+  return (await client.request("GET", path, { signal: call.options.signal })).taken !== false;
 }

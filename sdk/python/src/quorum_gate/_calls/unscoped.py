@@ -2,22 +2,14 @@
 
 A scope is part of a key, so the gate would take the retry for a new call. Nothing says whose call
 the earlier one was, so only a call whose scope is empty continues it.
-Invariant: nothing here creates an intent.
 """
 
 from __future__ import annotations
 
 from .._api import Api
-from .._transport import random_key
 from ..call import Call
-from ..errors import KeyReused, Refused, Unavailable
 from .earlier import scope_was_added, unscoped_calls
 from .ownership import call_key
-
-# The gate looks up a submit's keys first. It then refuses this one, because its run has no such
-# start, and a refusal takes no key.
-_QUESTION = {"resource": "quorum-gate.key-check", "trigger": "write", "payload": {}}
-_NO_START = {"Gate-Run": "key-check", "Gate-Run-Start": "f" * 16}
 
 
 async def under_known_key(api: Api, call: Call) -> Call:
@@ -34,12 +26,4 @@ async def under_known_key(api: Api, call: Call) -> Call:
 
 
 async def _is_taken(api: Api, key: str) -> bool:
-    try:
-        await api.send_submit(_QUESTION, random_key(), {**_NO_START, "Gate-Call-Key": key}, {})
-    except KeyReused:
-        return True
-    except Refused as error:
-        if error.code != "start_superseded":
-            raise
-        return False
-    raise Unavailable("it has not said whether the call's key is taken")
+    return bool((await api.request("GET", f"/v1/call-keys/{key}"))["taken"])

@@ -48,7 +48,6 @@ class Request:
     keys: list[str]
     content: bytes
     run: str = ""
-    names_start: bool = False
     role: str = ""
     id: str = ""
     body: Json = field(default_factory=dict)
@@ -99,7 +98,7 @@ class Ledger:
 
     def answer(self, request: Request) -> tuple[int, Json, bool]:
         """Status, body, and whether it is a replay."""
-        found = re.search(r"(int|exe)_[0-9a-z]+", request.path)
+        found = re.search(r"(int|exe)_[0-9a-z]+|(?<=/call-keys/).+", request.path)
         request.id = found[0] if found else ""
         path = request.path.replace(request.id, "*") if found else request.path
         route = _ROUTES.get(f"{request.method} {path}")
@@ -141,8 +140,6 @@ class Ledger:
         body = request.body
         if request.role == "reviewer":
             raise Problem(403, "forbidden", "a reviewer cannot submit")
-        if request.names_start:
-            raise Problem(409, "start_superseded", "the run has no such start")
         submitted = {n: value for n, value in body.items() if n not in ("expiresIn", "join")}
         submitted["sender"] = request.role
         twins = [other for other in self._intents.values() if _is_twin(other, submitted)]
@@ -218,6 +215,10 @@ class Ledger:
 
         self._wait(request, lambda: bool(own()))
         return {"changes": own(), "next": len(self._changes)}
+
+    def _call_key(self, request: Request) -> Json:
+        found = self._replies.get((request.bearer, "/v1/intents", request.id))
+        return {"taken": found is not None and not self._is_forgotten(found[2])}
 
     def _whoami(self, request: Request) -> Json:
         return {"id": f"agt_{request.role}", "role": request.role}
@@ -392,6 +393,7 @@ _ROUTES: dict[str, Callable[[Ledger, Request], Json]] = {
     "POST /v1/executions/*/heartbeat": Ledger._heartbeat,
     "POST /v1/executions/*/report": Ledger._report,
     "POST /v1/policies/simulate": Ledger._simulate,
+    "GET /v1/call-keys/*": Ledger._call_key,
     "GET /v1/changes": Ledger._feed,
     "GET /v1/agents/self": Ledger._whoami,
 }

@@ -97,7 +97,6 @@ class _Handler(BaseHTTPRequestHandler):
             keys=list(filter(None, map(self.headers.get, ("Idempotency-Key", "Gate-Call-Key")))),
             content=content,
             run=unquote(self.headers.get("Gate-Run", "")),
-            names_start="Gate-Run-Start" in self.headers,
         )
         try:
             status, body, is_replay = self.server.ledger.answer(request)
