@@ -7,7 +7,7 @@ import { counted, setClock } from "./words.js";
 
 /** Where no session can stand for a key, the key is stored in this tab, until it is closed or somebody signs out. */
 const KEY = "quorum-gate.key";
-/** The cookie of a key's session counts only with this proof, which no other port of the host gets. */
+/** The cookie of a session counts only with this proof, which no other port of the host gets. */
 const PROOF = "quorum-gate.session-proof";
 /** Timeout of a request: enough for a payload of 16 MiB on a slow connection. */
 const ANSWER_MS_MAX = 120_000;

@@ -188,7 +188,7 @@ function leave(error) {
 /** A session that the gate did not end is still valid, so the page stays signed in. */
 function endSession() {
     signOut().then(() => leave(), ({ message }) => {
-        tellProblem({ message: `You are still signed in. ${message}`, next: "Try again, here or on another node." });
+        tellProblem({ message: `You are still signed in. ${message}`, next: "Try again." });
     });
 }
 

@@ -22,7 +22,7 @@ export async function resume() {
     if (session.key() !== null) return whoAmI();
     const proof = session.proof();
     // Asking without a session would be recorded as a refusal.
-    if (proof === null && await askProvider() === null) return null;
+    if (proof === null) return null;
     try {
         return await whoAmI();
     } catch (error) {
@@ -127,11 +127,12 @@ export async function finishSignIn() {
         });
     }
     const body = { code: given.get("code"), state: given.get("state"), iss: given.get("iss") ?? undefined };
-    await ask("POST", ["v1", "sessions"], { body, as: null }).catch((error) => {
+    const { proof } = await ask("POST", ["v1", "sessions"], { body, as: null }).catch((error) => {
         // These refusals say what to do.
         throw Object.assign(error, error.status === 403 && { next: undefined });
     });
     session.end();
+    session.keepProof(proof);
 }
 
 /** Ends a session on all nodes; a key stays valid. */

@@ -114,8 +114,10 @@ test("a GET with a session's cookie creates no link, and the page's POST does", 
     await page.getByLabel("User").fill("rita");
     await press(page, "Log in");
     await reads(page, "Decide on another device");
-    const status = await page.evaluate(async (path) =>
-        (await fetch(path, { headers: { "Gate-Session": "cookie" } })).status, `/v1/intents/${id}/approval-link`);
+    const status = await page.evaluate(async (path) => {
+        const proof = localStorage.getItem("quorum-gate.session-proof");
+        return (await fetch(path, { headers: { "Gate-Session": "cookie", "Gate-Session-Proof": proof } })).status;
+    }, `/v1/intents/${id}/approval-link`);
     assert.deepEqual([status, (await gate.intent(id)).has_approval_link], [403, false]);
     await press(page, "Decide on another device …");
     await page.getByLabel("Your link").waitFor();

@@ -66,11 +66,25 @@ test("what a browser sends to another port of the host does not sign anybody in"
     await tab.goto(`http://127.0.0.1:${neighbour.address().port}/`);
 
     const [{ cookie }] = received;
-    assert.match(cookie, /gate_session=key\./);
+    assert.match(cookie, /gate_session_\w+=key\./);
     const answer = await fetch(`${gate.url}/v1/agents/self`, { headers: { cookie, "Gate-Session": "cookie" } });
     assert.equal(answer.status, 401);
     assert.equal(await tab.evaluate(() => localStorage.length), 0);
     assert.equal(await (await withCookies(page))(gate.nodes[0]), 200);
+});
+
+test("two gates on one host keep separate sessions", async (t) => {
+    const gate = await startGate(t), other = await startGate(t);
+    const page = await openPage(t, gate), tab = await page.context().newPage();
+    await tab.goto(other.url);
+    await signIn(tab, other.keys.reviewer);
+    const status = await withCookies(page);
+    assert.deepEqual([await status(gate.nodes[0]), await status(other.nodes[0])], [200, 401]);
+
+    await press(tab, "Sign out");
+    await tab.getByLabel("API key").waitFor();
+    await page.reload();
+    await sees(page, "Nothing is awaiting approval.");
 });
 
 test("a key signs in for its tab if the cluster has no sessions for keys", async (t) => {

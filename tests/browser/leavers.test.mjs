@@ -26,16 +26,17 @@ test("leavers", async (t) => {
      */
     async function signIn(t, user, meanwhile) {
         const { request } = (await openPage(t, gate, { key: null })).context();
-        const send = (method, path, data) =>
-            request.fetch(gate.url + path, { method, data, headers: { "Gate-Session": "cookie" } });
+        const headers = { "Gate-Session": "cookie" };
+        const send = (method, path, data) => request.fetch(gate.url + path, { method, data, headers });
         const step = async (url, form) => new URL(
             (await request.fetch(url, { method: form ? "POST" : "GET", form, maxRedirects: 0 })).headers().location,
             provider.issuer).href;
         const begun = await (await send("POST", "/v1/sign-in")).json();
         const back = new URL(await step(await step(await step(begun.authorization_url), { user })));
         meanwhile?.();
-        const status = (await send("POST", "/v1/sessions", Object.fromEntries(back.searchParams))).status();
-        return { status, send, works: async () => (await send("GET", "/v1/queue")).ok() };
+        const answer = await send("POST", "/v1/sessions", Object.fromEntries(back.searchParams));
+        headers["Gate-Session-Proof"] = (await answer.json()).proof ?? "";
+        return { status: answer.status(), send, works: async () => (await send("GET", "/v1/queue")).ok() };
     }
 
     const statusOf = async (id) => (await gate.ask("GET", `/v1/agents/${id}`)).status;

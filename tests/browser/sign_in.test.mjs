@@ -70,9 +70,11 @@ test("one sign-on for three nodes", async (t) => {
     async function signedIn(t, user, options) {
         const page = await logIn(t, user, options);
         await page.getByRole("button", { name: "Sign out" }).waitFor();
-        const cookie = (await page.context().cookies()).find(({ name }) => name === "gate_session");
-        cookies.push(cookie.value);
-        return { page, cookie, session: { ...PAGE, Cookie: `gate_session=${cookie.value}` } };
+        const cookie = (await page.context().cookies()).find(({ name }) => name.startsWith("gate_session"));
+        const proof = await page.evaluate(() => localStorage.getItem("quorum-gate.session-proof"));
+        cookies.push(cookie.value, proof);
+        const session = { ...PAGE, Cookie: `${cookie.name}=${cookie.value}`, "Gate-Session-Proof": proof };
+        return { page, cookie, session };
     }
 
     await t.test("a provider that is down stops no node and no API key", async () => {
@@ -93,15 +95,19 @@ test("one sign-on for three nodes", async (t) => {
         assert.equal(page.url(), `${gate.url}/#/freezes`);
         assert.deepEqual([cookie.httpOnly, cookie.sameSite], [true, "Strict"]);
         const tab = await page.context().newPage();
-        await tab.goto(gate.nodes[1].http);
+        await tab.goto(gate.url);
         await sees(tab.locator("#bar"), "Reviewer");
         const { body: me } = await send(2, "GET", SELF, session);
         assert.deepEqual([me.name, me.role, me.owner], ["Reviewer", "reviewer", "reviewer@example.com"]);
+        const other = await signedIn(t, "security");
         for (const [why, headers] of Object.entries({
-            "a cookie without the header": { Cookie: session.Cookie },
+            "a cookie without its proof": { ...PAGE, Cookie: session.Cookie },
+            "a cookie with another session's proof":
+                { ...other.session, Cookie: `${other.cookie.name}=${cookie.value}` },
+            "a cookie without the header": { ...session, "Gate-Session": "" },
             "a cookie next to a wrong key": { ...session, ...bearer("wrong") },
             "a cookie as a key": bearer(cookie.value),
-            "a key as a cookie": { ...PAGE, Cookie: `gate_session=${gate.keys.admin}` },
+            "a key as a cookie": { ...session, Cookie: `${cookie.name}=${gate.keys.admin}` },
             "an ID token": bearer(provider.idToken),
         })) assert.equal((await send(0, "GET", SELF, headers)).status, 401, why);
         await press(tab, "Sign out");
@@ -238,12 +244,14 @@ test("one sign-on for three nodes", async (t) => {
         await gate.reaches(id, "allowed");
     });
 
-    await t.test("sign in on A, kill A, decide 50 equal intents through B in one action", async (t) => {
+    await t.test("a session outlives its node, and another node's page decides 50 intents in one action", async (t) => {
         const ids = await gate.submitAll(Array.from({ length: 50 }, (_, at) => intent("crm.deals", at)));
         const { page, session } = await signedIn(t, "reviewer");
         await gate.kill(0);
         const { body: me } = await send(1, "GET", SELF, session);
         await page.goto(gate.nodes[1].http);
+        // The provider still knows this browser, and asks nothing.
+        await press(page, "Sign in with Example ID");
         await page.getByRole("link", { name: "crm.deals" }).click();
         await page.getByRole("button", { name: /^Approve 50/ }).click();
         await press(page.getByRole("dialog"), "Approve 50 intents");

@@ -151,7 +151,7 @@ def test_sessions(gate: Gate, remote: Remote) -> None:
         usual = {"iss": remote.url, "aud": "gate", "sub": "ada", "iat": now, "exp": now + 300}
         return jwt.encode(usual | claims, key, "RS256")
 
-    def sign_in(status: int, **claims: Any) -> None:
+    def sign_in(status: int, **claims: Any) -> Any:
         url = gate.post("/v1/sign-in", by="", headers={"Gate-Session": "cookie"})[
             "authorization_url"
         ]
@@ -161,12 +161,13 @@ def test_sessions(gate: Gate, remote: Remote) -> None:
             "token_type": "Bearer",
             "id_token": token(nonce=query["nonce"], **claims),
         }
-        gate.post(
+        return gate.post(
             "/v1/sessions",
             {"code": "code", "state": query["state"]},
             by="",
             headers=cookie(),
             status=status,
+            volatile="proof",
         )
 
     def cookie() -> dict[str, str]:
@@ -192,8 +193,8 @@ def test_sessions(gate: Gate, remote: Remote) -> None:
     )
     gate.get("/v1/sign-in")
     gate.get("/.well-known/gate")
-    sign_in(201, groups=["staff"], name="Ada", email="ada@example.com", email_verified=True)
-    session = cookie()
+    begun = sign_in(201, groups=["staff"], name="Ada", email="ada@example.com", email_verified=True)
+    session = cookie() | {"Gate-Session-Proof": begun["proof"]}
     gate.put("/v1/groups/staff", {"claims": ["staff"], "claims_max_age_seconds": 600})
     gate.get("/v1/groups")
     gate.get(f"/v1/people?after={gate.id_of('auditor')}")

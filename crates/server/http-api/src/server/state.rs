@@ -3,9 +3,7 @@
 use std::sync::Arc;
 
 use axum::http::header::AUTHORIZATION;
-use axum::http::{HeaderMap, HeaderValue};
 use axum::response::Response;
-use service::sign_in::SessionCookie;
 use service::{App, Problem, RequestHead};
 use tls::{ClientName, Peer};
 
@@ -42,7 +40,7 @@ impl State {
         let Peer { address: peer, name } = parts.extensions.remove().unwrap_or_default();
         let (uri, headers, mut session, mut certified) = (parts.uri, parts.headers, None, None);
         if !headers.contains_key(AUTHORIZATION) {
-            session = self.session(&headers);
+            session = session_cookie(&self.app, &headers);
             // A browser also shows its certificate for the requests of other sites.
             let is_browser =
                 headers.contains_key("origin") || headers.contains_key("sec-fetch-site");
@@ -61,11 +59,5 @@ impl State {
             reservation,
         };
         Ok((head, PendingBody { body, bodies: self.bodies.clone(), room }))
-    }
-
-    fn session(&self, headers: &HeaderMap) -> Option<SessionCookie> {
-        let cookie = session_cookie(&self.app, headers)?;
-        let proof = headers.get("gate-session-proof").map(HeaderValue::as_bytes);
-        SessionCookie::parse(&self.app, cookie, proof.unwrap_or_default())
     }
 }

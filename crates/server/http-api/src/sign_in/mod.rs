@@ -16,14 +16,15 @@ use service::{
 };
 use types::limits::{JWT_BYTES_MAX, READ_WAIT_MS_MAX, SIGN_IN_MS_MAX};
 
-use self::cookies::{Cookie, Scope};
+use self::cookies::{Cookie, is_https};
 use crate::routes::route::Route;
 use crate::server::body::PendingBody;
 
 const PAGE: &str = "the header `Gate-Session: cookie`";
 const BEGUN: &str = "the header `Gate-Session: cookie` and the cookie set by `POST /v1/sign-in`";
 const KEY: &str = "an API key, and the header `Gate-Session: cookie`";
-const SESSION: &str = "the session's cookie, and the header `Gate-Session: cookie`";
+const SESSION: &str =
+    "the session's cookie, and the headers `Gate-Session: cookie` and `Gate-Session-Proof`";
 const PROVIDER: &str = "a logout token from the identity provider";
 
 pub(crate) fn routes() -> [Route; 5] {
@@ -55,8 +56,10 @@ async fn begin(call: Box<Call>, _: PendingBody) -> Answered<api::SignIn> {
     let settings = provider.settings();
     let url = redirect_url(settings, &call.headers)?;
     let (answer, value) = sign_in::begin(&call.app, provider, url).await?;
-    Ok(answer
-        .header(SET_COOKIE, Cookie::SignIn.set(settings.into(), &value, SIGN_IN_MS_MAX / 1_000)?))
+    Ok(answer.header(
+        SET_COOKIE,
+        Cookie::SignIn.set(settings.is_https(), &value, SIGN_IN_MS_MAX / 1_000)?,
+    ))
 }
 
 async fn finish(call: Box<Call>, pending: PendingBody) -> Answered<api::Session> {
@@ -69,23 +72,28 @@ async fn finish(call: Box<Call>, pending: PendingBody) -> Answered<api::Session>
         let received = PendingBody { body: bytes.into(), ..pending };
         received.read(&call.headers, BodyFormat::Json, None).await
     });
-    let cookie = Cookie::SignIn.read(settings.into(), &call.headers);
-    let (answer, token) = sign_in::finish(&call.app, provider, cookie, body).await?;
+    let cookie = Cookie::SignIn.read(settings.is_https(), &call.headers);
+    let (answer, session) = sign_in::finish(&call.app, provider, cookie, body).await?;
+    let cookie = Cookie::Session(&session.proof);
     Ok(answer
-        .header(SET_COOKIE, Cookie::Session.set(settings.into(), &token, settings.session_seconds)?)
-        .header(SET_COOKIE, Cookie::SignIn.delete(settings.into())?))
+        .header(
+            SET_COOKIE,
+            cookie.set(settings.is_https(), &session.value, settings.session_seconds)?,
+        )
+        .header(SET_COOKIE, Cookie::SignIn.delete(settings.is_https())?))
 }
 
 async fn begin_with_key(call: Box<Call>, _: PendingBody) -> Answered<api::Session> {
     check_page(&call.headers)?;
-    let app = call.app.clone();
-    let scope = Scope::for_page(&app, &call.headers);
-    let (answer, value) = sign_in::begin_with_key(call).await?;
-    Ok(answer.header(SET_COOKIE, Cookie::Session.set(scope, &value, KEY_SESSION_SECONDS)?))
+    let is_https = is_https(&call.app, &call.headers);
+    let (answer, session) = sign_in::begin_with_key(call).await?;
+    let cookie = Cookie::Session(&session.proof);
+    Ok(answer.header(SET_COOKIE, cookie.set(is_https, &session.value, KEY_SESSION_SECONDS)?))
 }
 
 async fn sign_out(call: Box<Call>, _: PendingBody) -> Answered<api::SignedOut> {
-    let deletion = Cookie::Session.delete(Scope::for_page(&call.app, &call.headers))?;
+    let proof = call.session.as_ref().map_or("", |session| session.proof.as_str());
+    let deletion = Cookie::Session(proof).delete(is_https(&call.app, &call.headers))?;
     Ok(sign_in::sign_out(call).await?.header(SET_COOKIE, deletion))
 }
 

@@ -23,7 +23,7 @@ use crate::request::attempt::Attempt;
 use crate::request::query_names;
 use crate::response::damage;
 use crate::response::problem::Problem;
-use crate::sign_in::key_sessions::{self, SessionCookie};
+use crate::sign_in::SessionCookie;
 use crate::sign_in::sessions::{caller_of_session, caller_of_token};
 use crate::state::{App, InFlight};
 
@@ -253,10 +253,7 @@ impl Call {
         // Boxed, so that the futures of requests with API keys stay small.
         let (key_hash, mut caller) = match (&self.session, self.access_token()) {
             (Some(cookie), _) => {
-                let hash = match cookie {
-                    SessionCookie::Provider(hash) => *hash,
-                    SessionCookie::Key(sent) => key_sessions::key_hash(&self.app, sent)?,
-                };
+                let hash = cookie.hash(&self.app)?;
                 self.attempt.presents(Credentials::Hash(hash));
                 (hash, Box::pin(caller_of_session(&self.app, &hash)).await?)
             }

@@ -27,8 +27,8 @@ use crate::response::answer::{Answer, Answered};
 use crate::response::problem::Problem;
 use crate::response::refusals::not_accepted;
 use crate::response::times::iso;
-use crate::sign_in::key_sessions::{self, SessionCookie};
 use crate::sign_in::sessions::{self, cookie_hash, holder_of_session, open};
+use crate::sign_in::{SessionCookie, key_sessions};
 use crate::state::App;
 
 /// What the cookie of a sign-in is sealed for.
@@ -63,13 +63,13 @@ pub async fn begin(
     Ok((Answer::ok(&api::SignIn { authorization_url }), BASE64_URL_SAFE_NO_PAD.encode(sealed)))
 }
 
-/// Finishes the sign-in of a cookie, and also returns the token of the new session.
+/// Finishes the sign-in of a cookie, and also returns the cookie of the new session.
 pub async fn finish(
     app: &App,
     provider: &Provider,
     cookie: Option<&str>,
     body: BoxFuture<'_, Result<Bytes, Problem>>,
-) -> Result<(Answer<api::Session>, String), Problem> {
+) -> Result<(Answer<api::Session>, SessionCookie), Problem> {
     let _place = enter_without_key(app)?;
     let settings = provider.settings();
     let pending = cookie.and_then(|cookie| pending(app, cookie)).ok_or_else(|| {
@@ -83,26 +83,27 @@ pub async fn finish(
         Ok(principal) => principal,
         Err(error) => return Err(sessions::refusal(app, provider.issuer(), error).await),
     };
-    let token = types::hex(&random::<32>());
+    let cookie =
+        SessionCookie { value: types::hex(&random::<32>()), proof: types::hex(&random::<16>()) };
     let expires_at = app.gate.now().plus_ms(settings.session_seconds * 1_000);
-    let hash = cookie_hash(provider, &token);
+    let hash = cookie_hash(provider, &cookie);
     let (agent, answer) = open(app, provider.issuer(), principal, false, hash, expires_at).await?;
     let body = api::Session {
-        proof: None,
+        proof: Some(cookie.proof.clone()),
         agent_id: agent.id.to_string(),
         name: agent.name,
         role: agent.role.name().into(),
         expires_at: iso(expires_at),
     };
-    Ok((Answer::new(StatusCode::CREATED, &body).committed(&answer), token))
+    Ok((Answer::new(StatusCode::CREATED, &body).committed(&answer), cookie))
 }
 
 /// Ends the session of the call's cookie.
 pub async fn sign_out(call: Box<Call>) -> Answered<api::SignedOut> {
     let app = call.app.clone();
     let hash = match &call.session {
-        Some(SessionCookie::Provider(hash)) => *hash,
-        Some(SessionCookie::Key(sent)) => return key_sessions::sign_out(&app, sent).await,
+        Some(sent) if sent.is_of_key() => return key_sessions::sign_out(&app, sent).await,
+        Some(sent) => sent.hash(&app)?,
         None => {
             call.authenticate().await?;
             // An access token would become a session again with its next request.

@@ -3,9 +3,6 @@
 //! The cookie has the key, encrypted with the data key, and a request with it counts as one with
 //! the key. So a session has exactly the key's rights, ends with the key, and can begin without a
 //! quorum. Invariant: the ledger records each sign-out until the session would have expired.
-//!
-//! A browser sends a cookie to every port of its host, where an agent may listen. So the cookie
-//! counts only with a proof, which the page keeps where no other origin can read it.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
@@ -21,43 +18,15 @@ use crate::response::answer::{Answer, Answered};
 use crate::response::problem::Problem;
 use crate::response::refusals::not_accepted;
 use crate::response::times::iso;
-use crate::sign_in::sessions::{cookie_hash, session_ended};
+use crate::sign_in::SessionCookie;
+use crate::sign_in::sessions::session_ended;
 use crate::state::App;
 
 /// What tells such a cookie from that of the identity provider.
-const PREFIX: &str = "key.";
+pub(super) const PREFIX: &str = "key.";
 const SEALED_FOR: &str = "key session";
 /// How long such a session lasts.
 pub const KEY_SESSION_SECONDS: u64 = 12 * 60 * 60;
-
-/// The session cookie of a request.
-#[derive(Clone)]
-pub enum SessionCookie {
-    /// The hash of a session of the identity provider.
-    Provider(Digest),
-    /// The encrypted session of an API key.
-    Key(SentKeySession),
-}
-
-/// What a request has of the session of an API key.
-#[derive(Clone)]
-pub struct SentKeySession {
-    sealed: String,
-    proof: Digest,
-}
-
-impl SessionCookie {
-    /// Reads a cookie and the proof beside it; `None` if this node cannot have set the cookie.
-    #[must_use]
-    pub fn parse(app: &App, value: &str, proof: &[u8]) -> Option<Self> {
-        Some(match value.strip_prefix(PREFIX) {
-            Some(sealed) => {
-                Self::Key(SentKeySession { sealed: sealed.into(), proof: Digest::of(proof) })
-            }
-            None => Self::Provider(cookie_hash(app.outside.issuers.provider.as_ref()?, value)),
-        })
-    }
-}
 
 /// The content of the cookie.
 #[derive(Serialize, Deserialize)]
@@ -68,8 +37,10 @@ struct KeyCookie {
     expires_ms: u64,
 }
 
-/// Begins a session for the call's API key, and also returns the value of its cookie.
-pub async fn begin_with_key(call: Box<Call>) -> Result<(Answer<api::Session>, String), Problem> {
+/// Begins a session for the call's API key, and also returns its cookie.
+pub async fn begin_with_key(
+    call: Box<Call>,
+) -> Result<(Answer<api::Session>, SessionCookie), Problem> {
     let key = call.bearer().filter(|key| looks_like_a_key(key)).map(str::to_owned);
     let call = call.authenticate().await?;
     let key = key.ok_or_else(|| Problem::forbidden("only an API key can begin this session"))?;
@@ -84,18 +55,19 @@ pub async fn begin_with_key(call: Box<Call>) -> Result<(Answer<api::Session>, St
         name: agent.name.clone(),
         role: agent.role.name().into(),
         expires_at: iso(expires_at),
-        proof: Some(session.nonce),
+        proof: Some(session.nonce.clone()),
     };
-    Ok((Answer::new(StatusCode::CREATED, &body), format!("{PREFIX}{sealed}")))
+    let cookie = SessionCookie { value: format!("{PREFIX}{sealed}"), proof: session.nonce };
+    Ok((Answer::new(StatusCode::CREATED, &body), cookie))
 }
 
 /// The hash of the API key that a cookie stands for.
-pub(crate) fn key_hash(app: &App, sent: &SentKeySession) -> Result<Digest, Problem> {
+pub(super) fn key_hash(app: &App, sent: &SessionCookie) -> Result<Digest, Problem> {
     Ok(gate::keys::hash(&KeyCookie::open(app, sent)?.key))
 }
 
 /// Ends a session on all nodes, even if its principal is suspended. The key stays valid.
-pub(super) async fn sign_out(app: &App, sent: &SentKeySession) -> Answered<api::SignedOut> {
+pub(super) async fn sign_out(app: &App, sent: &SessionCookie) -> Answered<api::SignedOut> {
     let session = KeyCookie::open(app, sent)?;
     let _place = enter_without_key(app)?;
     let answer = app.gate.end_key_session(session.stored()).await?;
@@ -105,14 +77,15 @@ pub(super) async fn sign_out(app: &App, sent: &SentKeySession) -> Answered<api::
 
 impl KeyCookie {
     /// The session of a cookie, unless it lacks its proof, has expired or was ended.
-    fn open(app: &App, sent: &SentKeySession) -> Result<Self, Problem> {
+    fn open(app: &App, sent: &SessionCookie) -> Result<Self, Problem> {
         let decrypt = || {
-            let sealed = BASE64_URL_SAFE_NO_PAD.decode(&sent.sealed).ok()?;
+            let sealed = BASE64_URL_SAFE_NO_PAD.decode(sent.value.strip_prefix(PREFIX)?).ok()?;
             let text = app.gate.settings().data_key.unseal(SEALED_FOR, &sealed).ok()?;
             serde_json::from_str::<Self>(&text).ok()
         };
         // The time that comparing digests takes says nothing about the proof.
-        let is_proven = |session: &Self| Digest::of(session.nonce.as_bytes()) == sent.proof;
+        let proof = Digest::of(sent.proof.as_bytes());
+        let is_proven = |session: &Self| Digest::of(session.nonce.as_bytes()) == proof;
         let session = decrypt().filter(is_proven).ok_or_else(session_ended)?;
         match app.gate.is_key_session_over(&session.stored())? {
             true => Err(session_ended()),

@@ -2,9 +2,11 @@
 
 pub(crate) mod access;
 pub(crate) mod browser;
-pub(crate) mod key_sessions;
+mod cookie;
+mod key_sessions;
 pub(crate) mod sessions;
 
 pub use access::{FORM_BYTES_MAX, log_out};
 pub use browser::{begin, finish, for_people, sign_out};
-pub use key_sessions::{KEY_SESSION_SECONDS, SessionCookie, begin_with_key};
+pub use cookie::SessionCookie;
+pub use key_sessions::{KEY_SESSION_SECONDS, begin_with_key};

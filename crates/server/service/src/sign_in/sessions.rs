@@ -21,6 +21,7 @@ use crate::request::attempt::Attempt;
 use crate::request::call::{bounded, catch_up};
 use crate::response::problem::Problem;
 use crate::response::refusals::not_accepted;
+use crate::sign_in::SessionCookie;
 use crate::state::App;
 
 /// The access tokens that are becoming sessions on this node.
@@ -99,9 +100,13 @@ pub(crate) async fn caller_of_token(
     Ok((hash, found.ok_or_else(ended)?))
 }
 
-/// The stored hash of a session cookie's token.
-pub(super) fn cookie_hash(provider: &Provider, token: &str) -> Digest {
-    hash(provider.issuer(), "session cookie", token)
+/// The stored hash of a session, which neither the cookie nor the proof gives alone.
+pub(super) fn cookie_hash(provider: &Provider, cookie: &SessionCookie) -> Digest {
+    hash(
+        provider.issuer(),
+        "session cookie and proof",
+        &format!("{}.{}", cookie.value, cookie.proof),
+    )
 }
 
 /// The principal of a session, whatever its status: a suspended person can sign out too.

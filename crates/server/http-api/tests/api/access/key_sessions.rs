@@ -56,13 +56,14 @@ async fn a_session_expires_after_12_hours_even_if_the_browser_keeps_its_cookie()
 #[tokio::test]
 async fn the_cookie_of_an_https_page_is_bound_to_its_host() {
     let (api, usual) = (TestApi::open().await, "Path=/; HttpOnly; SameSite=Strict");
-    for (origin, name, secure) in [
-        ("http://localhost:4000", "gate_session", ""),
-        ("https://gate.example", "__Host-gate_session", "; Secure"),
+    for (origin, start, secure) in [
+        ("http://localhost:4000", "gate_session_", ""),
+        ("https://gate.example", "__Host-gate_session_", "; Secure"),
     ] {
         let answer = sign_in(&api, origin).await.is(201);
         let (browser, set) = (Browser::new(&answer), answer.header("set-cookie"));
-        assert!(set.starts_with(&format!("{name}=key.")), "{set}");
+        let (name, _) = set.split_once("=key.").unwrap();
+        assert!(name.starts_with(start), "{set}");
         assert_eq!(set, format!("{}; Max-Age=43200; {usual}{secure}", browser.cookie));
         assert_eq!(browser.status(&api).await, 200);
 
@@ -78,8 +79,13 @@ async fn a_cookie_counts_only_with_the_proof_of_its_own_session() {
     let api = TestApi::open().await;
     let own = Browser::new(&sign_in(&api, "http://localhost:4000").await.is(201));
     let other = Browser::new(&sign_in(&api, "http://localhost:4000").await.is(201));
-    for proof in [String::new(), other.proof] {
-        let copy = Browser { proof, ..own.clone() };
+    let name = |browser: &Browser| browser.cookie.split_once('=').unwrap().0.to_owned();
+    let renamed = own.cookie.replace(&name(&own), &name(&other));
+    for copy in [
+        Browser { proof: String::new(), ..own.clone() },
+        Browser { proof: other.proof.clone(), ..own.clone() },
+        Browser { cookie: renamed, ..other },
+    ] {
         assert_eq!(copy.status(&api).await, 401);
         copy.send(&api, Request::delete("/v1/sessions/current")).await.is(401);
     }
