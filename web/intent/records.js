@@ -66,6 +66,7 @@ export function readRecords(shown, parts) {
 export function records(shown, parts) {
     const { intent, diff } = shown, words = tense(intent);
     if (diff.total === 0) return null;
+    if (diff.matching === 0) return el("p", { class: "quiet" }, "Only reviewers, auditors and admins see the values.");
     if (!isTelling(intent, diff)) {
         return el("details", { id: "derived" },
             el("summary", null, `How policy counts it: ${counted(diff.total, "record")}`),

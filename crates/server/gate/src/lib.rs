@@ -44,7 +44,7 @@ pub use archive::fetch::ArchiveSource;
 pub use audit::checkpoints::run_checkpoints;
 pub use audit::heads::NewestHead;
 pub use audit::hold_spans::run_hold_spans;
-pub use audit::results::shown_reason;
+pub use audit::results::{shown_reason, without_quoted_values};
 pub use audit::sinks::SinkPart;
 pub use errors::{ErrorCode, GateError};
 pub use execution::collector::Collector;

@@ -15,6 +15,7 @@ mod statements;
 mod tables;
 mod triggers;
 mod unreliable;
+mod withheld;
 
 use client::{Client, Decision};
 use serde_json::{Value, json};

@@ -164,6 +164,7 @@ fn print(output: Output, diff: &api::Diff) -> Result<(), client::Error> {
     }
     if rows.is_empty() {
         output.say(match diff.preview.state {
+            _ if diff.matching < diff.total => "only reviewers, auditors and admins see the values",
             PreviewState::Claimed => {
                 "the payload names no records to compare; `qgate intent show` has it"
             }

@@ -179,7 +179,7 @@ fn explained(session: &Session, error: &Error) -> Fault {
         let why = "the connection to PostgreSQL closed before the answer was complete".into();
         return Fault::Down { why };
     };
-    let (code, message) = (reported.code(), session.reported(reported));
+    let (code, message) = (reported.code(), session.message(reported));
     let is_of_a_write = [
         SqlState::SYNTAX_ERROR,
         SqlState::FEATURE_NOT_SUPPORTED,

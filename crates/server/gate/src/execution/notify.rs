@@ -17,6 +17,7 @@ use types::{
     Reason, WebhookId,
 };
 
+use crate::audit::results::without_quoted_values;
 use crate::errors::GateError;
 use crate::execution::asked::Asked;
 use crate::execution::delegator::for_delegator;
@@ -260,7 +261,9 @@ impl Gate {
     ) -> Result<Option<Dispatch>, GateError> {
         let now = self.now();
         let (found, _) = self.look(|state, progress| {
-            let Some(row) = query::delivery(state, namespace, delivery)? else { return Ok(None) };
+            let Some(mut row) = query::delivery(state, namespace, delivery)? else {
+                return Ok(None);
+            };
             if let Some(delegation) = &row.delegation {
                 return for_delegator(state, namespace, &row, delegation).map(Some);
             }
@@ -272,6 +275,9 @@ impl Gate {
                 Receiver::Channel(name) => channel(state, namespace, name)?,
                 Receiver::Webhook(_) => self.webhook(state, namespace, row.intent)?,
             };
+            if let (Receiver::Webhook(_), Some(why)) = (&row.to, &mut row.reason) {
+                why.truncate(without_quoted_values(why, content.proposal.undoes.is_some()).len());
+            }
             let mut intent = notified_intent(state, namespace, &head, progress.time)?;
             intent.is_confirmed = row.notice == Notice::Approved && head.is_confirmed();
             let mails_approvers =

@@ -26,8 +26,6 @@ pub struct Previewed<'i> {
     pub payload: Option<&'i Payload>,
     /// The state of its preview.
     pub preview: Option<&'i PreviewRow>,
-    /// Whether the reader may see what a statement computes, which may come from other tables.
-    pub shows_computed: bool,
 }
 
 impl Previewed<'_> {
@@ -51,7 +49,7 @@ impl Previewed<'_> {
         let chunk = query::first_preview_rows(state, namespace, head.id, preview)?;
         *bytes += chunk.rows.iter().map(TargetRow::bytes).sum::<usize>();
         if chunk.affected().is_some() {
-            return Ok(Some(statement_changes(&chunk, LISTED_CHANGES_MAX, self.shows_computed)));
+            return Ok(Some(statement_changes(&chunk, LISTED_CHANGES_MAX)));
         }
         let Payload::Json(payload) = payload else { return Ok(None) };
         let Some(records) = payload["records"].as_array() else { return Ok(None) };
@@ -80,11 +78,7 @@ pub fn parse_small(content: &Content, payload: &[u8]) -> Option<Payload> {
 
 /// The changes in the sample of a statement's preview.
 #[must_use]
-pub fn statement_changes(
-    preview: &TargetRows,
-    values_max: usize,
-    shows_computed: bool,
-) -> ChangeSummary {
+pub fn statement_changes(preview: &TargetRows, values_max: usize) -> ChangeSummary {
     let (mut tally, none) = (ChangeTally::new(values_max), Map::new());
     let Some(statement) = preview.summary.as_ref().and_then(|one| one.statement.as_ref()) else {
         return tally.finish(true);
@@ -93,7 +87,7 @@ pub fn statement_changes(
     for (number, sampled) in (1..).zip(&preview.rows) {
         let Some(row) = fields(sampled.before.as_deref()) else { continue };
         let id = row_name(&row, &statement.key).unwrap_or_else(|| format!("Row {number}").into());
-        let computed = fields(sampled.after.as_deref().filter(|_| shows_computed));
+        let computed = fields(sampled.after.as_deref());
         let (set, now) = match operation {
             Operation::Insert => (&row, None),
             Operation::Update => (computed.as_ref().unwrap_or(&none), Some(&row)),
@@ -109,7 +103,7 @@ pub fn statement_changes(
     }
     let is_sample = preview.affected() > Some(preview.rows.len() as u64);
     let mut summary = tally.finish(is_sample);
-    if is_sample && shows_computed {
+    if is_sample {
         summary.largest_percent = largest_percent(preview);
         summary.fivefold_beyond_sample = fivefold_beyond_sample(preview, &statement.assigned);
     }

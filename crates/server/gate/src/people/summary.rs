@@ -163,8 +163,7 @@ impl Summary {
         let mut impact = Impact::of(&content, preview.as_ref());
         impact.template_errors = impact.template_errors.max(outline.placeholders as u64);
         let (payload, read) = (parsed.as_ref(), preview.as_ref());
-        let previewed =
-            Previewed { head, content: &content, payload, preview: read, shows_computed: true };
+        let previewed = Previewed { head, content: &content, payload, preview: read };
         Ok(Self {
             kind: kind.digest(outline.shape),
             changes: previewed.changes(state, namespace, bytes)?,

@@ -4,3 +4,4 @@ pub(crate) mod permission;
 pub(crate) mod principal;
 pub(crate) mod reader;
 mod reads;
+pub(crate) mod withheld;

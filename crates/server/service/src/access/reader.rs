@@ -2,7 +2,8 @@
 //!
 //! Invariant: an agent sees only its own intents, a worker those whose order it claimed, and roles
 //! that may read all see those of their namespace that the ledger's [`Viewer`] does not hide.
-//! Nobody sees other namespaces.
+//! Nobody sees other namespaces. An operation that agents or workers may call reads an intent with
+//! [`Reader::revision`], and passes its other rows through that revision's [`Withheld`].
 
 use std::cell::Cell;
 use std::ops::Deref;
@@ -10,13 +11,14 @@ use std::ops::Deref;
 use gate::RequestSubject;
 use ledger::forms::access::AgentRow;
 use ledger::forms::execution::OrderRow;
-use ledger::forms::intents::Head;
+use ledger::forms::intents::{Content, Head};
 use ledger::forms::people::PeopleRefusal;
 use ledger::forms::{Fault, Refusal};
 use ledger::query::{self, Read, Sight, Viewer};
 use types::{AgentId, ExecutionId, IntentId, LogTime, NamespaceId};
 
 use crate::access::permission::{Permission, Scope, other_agent};
+use crate::access::withheld::Withheld;
 use crate::response::problem::Problem;
 use crate::response::refusals::refused;
 
@@ -34,6 +36,13 @@ pub(crate) struct Reader {
     /// The rows that the check has loaded, so that the operation need not load them again.
     intent: Cell<Option<Head>>,
     order: Cell<Option<(OrderRow, Head)>>,
+}
+
+/// One revision of an intent, as a caller may see it.
+pub(crate) struct Revision {
+    pub(crate) content: Content,
+    pub(crate) payload: Option<Vec<u8>>,
+    pub(crate) withheld: Withheld,
 }
 
 impl Deref for Reader {
@@ -93,6 +102,38 @@ impl Reader {
             Some(head) if head.id == id => Ok(Some(head)),
             _ => self.load(state, id, None),
         }
+    }
+
+    /// Loads a revision of an intent with its payload.
+    pub(crate) fn revision(
+        &self,
+        state: &dyn Read,
+        head: &Head,
+        number: u32,
+    ) -> Result<Revision, Fault> {
+        let (mut content, payload) =
+            query::content_and_payload(state, self.namespace, head.id, number)?;
+        let withheld = self.filter(head, &mut content);
+        Ok(Revision { content, payload: payload.filter(|_| !withheld.payload), withheld })
+    }
+
+    /// Loads a revision of an intent without its payload.
+    pub(crate) fn content(
+        &self,
+        state: &dyn Read,
+        head: &Head,
+        number: u32,
+    ) -> Result<(Content, Withheld), Fault> {
+        let mut content = query::content(state, self.namespace, head.id, number)?;
+        let withheld = self.filter(head, &mut content);
+        Ok((content, withheld))
+    }
+
+    /// Filters a content that was loaded for another purpose too.
+    pub(crate) fn filter(&self, head: &Head, content: &mut Content) -> Withheld {
+        let withheld = Withheld::new(self.role, head, content);
+        withheld.filter_content(content);
+        withheld
     }
 
     /// Loads an order with its intent. Fails with 403 if the caller may not see them.

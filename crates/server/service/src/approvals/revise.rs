@@ -16,6 +16,7 @@ use types::limits::RECORD_COUNT_CLAIM_MAX;
 use types::{IntentId, Phase, Role};
 
 use crate::access::permission::{Permission, Scope};
+use crate::access::reader::Revision;
 use crate::approvals::decide::parse_digest;
 use crate::compat::spellings::respell_by;
 use crate::intents::detail::payload_value;
@@ -165,10 +166,12 @@ async fn revision(call: Authed) -> Answered<api::Revision> {
     let (id, namespace) = (intent_id(&call, UNKNOWN)?, call.namespace());
     let number: u64 = call.path("revision").parse().unwrap_or(0);
     let read = call.read_aside(call.freshness()?, move |state, reader, _| {
-        let number = diff::revision_of(&reader.intent(state, id)?, number)?;
+        let head = reader.intent(state, id)?;
+        let number = diff::revision_of(&head, number)?;
         let mut previews = query::previews(state, namespace, id)?;
         previews.retain(|row| row.revision == number);
-        let (content, payload) = query::content_and_payload(state, namespace, id, number)?;
+        let Revision { content, payload, withheld } = reader.revision(state, &head, number)?;
+        previews.iter_mut().for_each(|row| withheld.filter_preview(row));
         Ok(Answer::ok(&revision_view(id, number, &content, payload.as_deref(), &previews)))
     });
     let (body, point) = read.await?;

@@ -61,11 +61,12 @@ pub(crate) async fn trail(call: Authed) -> Answered<api::AuditTrail> {
     let key = EvidenceKey::of(&call.app.gate);
     call.answer_aside(move |state, reader, _| {
         let head = reader.intent(state, id)?;
-        let decided = query::content(state, namespace, id, head.revision)?;
+        let (decided, _) = reader.content(state, &head, head.revision)?;
         let evidence = read_evidence(state, &key, namespace, &head, &decided)?;
         // The first leaf is about the first revision.
-        let content = query::content(state, namespace, id, 1)?;
-        let page = query::trail(state, namespace, id, after, limit)?;
+        let (content, withheld) = reader.content(state, &head, 1)?;
+        let mut page = query::trail(state, namespace, id, after, limit)?;
+        withheld.filter_trail(&mut page);
         let events = audit_rows(id, &content, &page.entries);
         Ok(api::AuditTrail {
             intent_id: id.to_string(),

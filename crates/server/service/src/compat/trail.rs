@@ -107,7 +107,7 @@ fn state_changed(actor: &str, previous: &str, next: &str, reason: Option<&str>) 
 
 const SYSTEM: &str = "system";
 /// The actor of claims by the gate's executor.
-const EXECUTOR: &str = "executor";
+pub(crate) const EXECUTOR: &str = "executor";
 
 fn lines(leaf: &Leaf, detail: &LeafDetail, content: &Content) -> Vec<Line> {
     let actor = detail.actor_name.as_deref().unwrap_or(SYSTEM);

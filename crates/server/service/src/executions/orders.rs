@@ -18,6 +18,7 @@ use types::{Effect, ExecutionId, Phase, Role};
 
 use crate::access::permission::{Permission, Scope};
 use crate::access::principal::{Principal, execution_id, unauthorized, unknown_order};
+use crate::access::reader::Revision;
 use crate::approvals::evidence::{EvidenceKey, evidence};
 use crate::compat::spellings::respell_by;
 use crate::executions::runs::header_start;
@@ -101,10 +102,10 @@ async fn execute(call: Authed, Json(body, _): Json<ExecuteRequest>) -> Answered<
     let fresh = gate::Freshness::including(issued.answer.index);
     let read = call.read_at(fresh, |state, reader, _| {
         let head = reader.intent(state, order.intent)?;
-        let stored = query::content_and_payload(state, reader.namespace, head.id, head.revision)?;
+        let stored = reader.revision(state, &head, head.revision)?;
         Ok((head, stored))
     });
-    let ((head, (content, payload)), _) = read.await?;
+    let ((head, Revision { content, payload, .. }), _) = read.await?;
     let evidence = evidence(&EvidenceKey::of(&call.app.gate), &head, &content, Some(order));
     let view = order_view(order, &content, issued.token.as_deref(), evidence);
     let work = Work { view, revision: head.revision, content, payload };
@@ -124,9 +125,10 @@ pub(crate) async fn read_order(
 ) -> Result<(api::Order, ReadPoint), Problem> {
     let key = EvidenceKey::of(&call.app.gate);
     let read = call.read_at(freshness, |state, reader, _| {
-        let (order, head) = reader.find_order(state, id)?.ok_or_else(unknown_order)?;
+        let (mut order, head) = reader.find_order(state, id)?.ok_or_else(unknown_order)?;
         let may_report = order.belongs_to(reader, &head);
-        let content = query::content(state, reader.namespace, order.intent, head.revision)?;
+        let (content, withheld) = reader.content(state, &head, head.revision)?;
+        withheld.filter_order(&mut order);
         let evidence = evidence(&key, &head, &content, Some(&order));
         let is_own = reader.id == head.agent || reader.id == order.issued_to;
         Ok((order, content, evidence, may_report, is_own))

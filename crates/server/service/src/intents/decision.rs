@@ -1,7 +1,6 @@
 //! The policy's decision about an intent, rule by rule.
 
 use ledger::forms::intents::{Content, Head};
-use ledger::query;
 use serde::Serialize;
 use types::{Outcome, Phase};
 
@@ -40,7 +39,7 @@ async fn decision(call: Authed) -> Answered<api::Decision> {
     call.answer(|state, reader, _| {
         let head =
             reader.intent(state, id).map_err(|problem| problem.instead_of_unknown(UNKNOWN))?;
-        let content = query::content(state, namespace, id, head.revision)?;
+        let (content, _) = reader.content(state, &head, head.revision)?;
         let evidence = read_evidence(state, &key, namespace, &head, &content)?;
         Ok(decision_view(&head, &content, evidence))
     })

@@ -157,7 +157,7 @@ impl Rows {
             undoes: proposal.undoes.map(|id| id.to_string()),
             rolled_back_by: self.rolled_back_by.map(|id| id.to_string()),
             undone_by: self.undone_by.map(|id| id.to_string()),
-            rollback_result: self.rollback.as_ref().and_then(|ran| ran.view(payload.as_deref()?)),
+            rollback_result: self.rollback.as_ref().and_then(rollback_result::Ran::view),
             equal_intents: equals::view(&self.equal),
             rejected_before: self.rejected_before.clone(),
             preview: self.preview.as_ref().map(|row| diff::summary(Some(row))),
@@ -199,7 +199,8 @@ impl Rows {
     pub(crate) fn bytes(&self) -> usize {
         let original = self.original.as_ref().and_then(|(_, payload)| payload.as_ref());
         let payloads: usize = original.into_iter().chain(&self.payload).map(Vec::len).sum();
-        payloads + self.grounds.as_ref().map_or(0, GroundsRows::bytes)
+        let restored = self.rollback.as_ref().map_or(0, |ran| ran.payload.len());
+        payloads.max(restored) + self.grounds.as_ref().map_or(0, GroundsRows::bytes)
     }
 }
 

@@ -62,13 +62,13 @@ impl Listed {
         state: &dyn Read,
         reader: &Reader,
         policies: &PolicySet,
-        head: Head,
+        mut head: Head,
         bytes_left: &mut usize,
     ) -> Result<Self, Fault> {
         let (namespace, id, revision) = (reader.namespace, head.id, head.revision);
         let is_reference =
             |content: &Content| content.proposal.payload_kind == PayloadKind::Reference;
-        let (content, payload) = if *bytes_left > 0 {
+        let (mut content, payload) = if *bytes_left > 0 {
             query::content_and_payload(state, namespace, id, revision)?
         } else {
             let content = query::content(state, namespace, id, revision)?;
@@ -77,9 +77,12 @@ impl Listed {
             (content, payload.transpose()?.flatten())
         };
         *bytes_left = bytes_left.saturating_sub(payload.as_ref().map_or(0, Vec::len));
+        let withheld = reader.filter(&head, &mut content);
+        withheld.filter_head(&mut head);
+        let payload = payload.filter(|_| !withheld.payload);
         let judged_by = gate::judging_policies(state, namespace, &content)?;
         let preview = query::preview(state, namespace, id)?;
-        let compared = payload.as_deref().filter(|_| preview.is_some());
+        let compared = payload.as_deref().filter(|_| preview.is_some() && !withheld.values);
         let parsed = compared.and_then(|bytes| parse_small(&content, bytes));
         let description =
             describe_in_list(&content, payload.as_deref(), parsed.as_ref(), policies, &judged_by);
@@ -88,7 +91,6 @@ impl Listed {
             content: &content,
             payload: parsed.as_ref(),
             preview: preview.as_ref(),
-            shows_computed: reader.role.may_read_all(),
         };
         let mut bytes = 0;
         let changes = previewed.changes(state, namespace, &mut bytes)?.as_ref().map(summary_view);

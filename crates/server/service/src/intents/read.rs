@@ -19,7 +19,7 @@ use crate::approvals::evidence::{EvidenceKey, read_evidence};
 use crate::intents::detail::Rows;
 use crate::intents::grounds::GroundsRows;
 use crate::intents::rejections::rejected_before;
-use crate::intents::rollback_result;
+use crate::intents::rollback_result::Ran;
 use crate::intents::status::read_status;
 use crate::intents::{equals, waiting};
 use crate::operation::{Operation, get};
@@ -161,14 +161,25 @@ pub(super) async fn read_rows(
     let (namespace, key) = (call.namespace(), EvidenceKey::of(&call.app.gate));
     let now = call.app.gate.now();
     let read = call.read_at(freshness, |state, reader, progress| {
-        let head = reader.intent(state, id)?;
-        let (content, payload) = query::content_and_payload(state, namespace, id, head.revision)?;
-        let payload = if head.is_undo() { payload.map(gate::undo::Plan::masked) } else { payload };
-        let original = head.revised.map(|_| query::content_and_payload(state, namespace, id, 1));
-        let limit = usize::try_from(PAGE_ROWS_MAX).unwrap_or(usize::MAX);
-        let trail = query::trail_of(state, namespace, &head, None, limit)?;
-        let evidence = read_evidence(state, &key, namespace, &head, &content)?;
+        let mut head = reader.intent(state, id)?;
+        let (mut content, payload) =
+            query::content_and_payload(state, namespace, id, head.revision)?;
+        // These compare or count what the caller may not see.
         let equal = call.app.gate.equals().of(state, namespace, (&head, &content))?;
+        let rejected =
+            rejected_before(state, namespace, progress.time, reader.id, &head, &content)?;
+        let withheld = reader.filter(&head, &mut content);
+        let rollback = Ran::read(state, namespace, &head, &content, payload.as_deref(), withheld)?;
+        let payload = payload.filter(|_| !withheld.payload);
+        let payload = if head.is_undo() { payload.map(gate::undo::Plan::masked) } else { payload };
+        let original = head.revised.map(|_| reader.revision(state, &head, 1));
+        let limit = usize::try_from(PAGE_ROWS_MAX).unwrap_or(usize::MAX);
+        let mut trail = query::trail_of(state, namespace, &head, None, limit)?;
+        let mut preview = query::preview(state, namespace, id)?;
+        withheld.filter_head(&mut head);
+        withheld.filter_trail(&mut trail);
+        preview.iter_mut().for_each(|row| withheld.filter_preview(row));
+        let evidence = read_evidence(state, &key, namespace, &head, &content)?;
         let void_votes = decide::void_votes(state, namespace, &head, progress.time)?;
         let resource = &content.proposal.destination;
         let holdup = query::holdup(state, namespace, &head, progress.time)?;
@@ -181,10 +192,6 @@ pub(super) async fn read_rows(
         let runs_on_request = writer.is_some() && !runs_on_approval;
         let pause_reason = pause_reason(state, namespace, holdup, serving.as_deref(), reader.role)?;
         let serving = serving.filter(|_| reader.role.may_read_all());
-        let preview = query::preview(state, namespace, head.id)?;
-        let has_run = matches!(head.phase, Phase::Succeeded | Phase::Failed);
-        let rollback = (has_run && content.proposal.undoes.is_some())
-            .then(|| rollback_result::Ran::read(state, namespace, &head, &content));
         let (approval, why_not) =
             people::for_reader(state, &call.caller, reader.role, &head, &content, progress.time)?;
         let decider = decider_by_link(state, namespace, &head)?;
@@ -204,14 +211,7 @@ pub(super) async fn read_rows(
             may_be_coverable: is_sample && kind.needs_people().is_none(),
             may_be_run_coverable: is_sample && kind.needs_people_in_run().is_none(),
             decider,
-            rejected_before: rejected_before(
-                state,
-                namespace,
-                progress.time,
-                reader.id,
-                &head,
-                &content,
-            )?,
+            rejected_before: rejected,
             judged_by: gate::judging_policies(state, namespace, &content)?,
             rolled_back_by: query::rolled_back_by(state, namespace, &head)?,
             undone_by: query::undone_by(state, namespace, &head)?,
@@ -219,11 +219,11 @@ pub(super) async fn read_rows(
             content,
             payload,
             policies: query::policy_set(state, namespace)?,
-            original: original.transpose()?,
+            original: original.transpose()?.map(|first| (first.content, first.payload)),
             trail,
             evidence,
             preview,
-            rollback: rollback.transpose()?,
+            rollback,
             equal,
             void_votes,
             too_few,

@@ -27,6 +27,7 @@ use types::{
 use yaml_reader::Problem as PolicyProblem;
 
 use crate::access::permission::Permission;
+use crate::access::withheld::Withheld;
 use crate::admin::policy_changes::documents;
 use crate::intents::submit::{Spelling, read};
 use crate::intents::view::{reason_views, score};
@@ -310,8 +311,10 @@ fn judged(
     }
     let (namespace, set) = (trial.namespace, rules.engine.set());
     let simulation = Simulation { namespace, agent: trial.agent.id, set, facts, hidden };
-    let Simulated { outcome, phase, reasons, approvals, windows, mut not_consulted, mut note } =
+    let Simulated { outcome, phase, mut reasons, approvals, windows, mut not_consulted, mut note } =
         simulation.run(state.unwrap_or(&MapState::default()), now)?;
+    let is_target_read = Grounds::from_facts(facts).is_some_and(|one| one.lookups.is_some());
+    Withheld::in_simulation(trial.agent.role).filter_reasons(&mut reasons, is_target_read);
     if !facts.wanted().is_empty() {
         not_consulted.push("lookups");
         note.push_str(if rules.version.is_none() { LOOKUPS_NOTE } else { RESTRICTED_LOOKUPS_NOTE });

@@ -1,10 +1,13 @@
 //! What the caller of a submit is told: the ledger's reply, and what has happened since.
 
+use std::borrow::Cow;
+
 use gate::{Caller, CommandReply, Gate};
 use ledger::forms::Reply;
 use ledger::query::Holdup;
 use types::{IntentId, NamespaceId, Phase};
 
+use crate::access::withheld::Withheld;
 use crate::intents::submitted::{
     AnswerForm, SubmitOutcome, accepted, duplicate, joined, twins_open,
 };
@@ -29,7 +32,11 @@ pub(crate) fn told(
         Reply::Submitted(head, content) => {
             let was_allowed = replayed && head.phase == Phase::Allowed;
             let (holdup, meaning) = (holdup(gate, namespace, head.id, was_allowed), meaning()?);
-            accepted(head, content, form.for_answer(meaning))
+            let mut content = Cow::Borrowed(&**content);
+            if !content.decision.reasons.is_empty() {
+                Withheld::new(caller.agent.role, head, &content).filter_content(content.to_mut());
+            }
+            accepted(head, &content, form.for_answer(meaning))
                 .with_holdup(&holdup)
                 .with_meaning(meaning)
         }

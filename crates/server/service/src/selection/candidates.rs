@@ -61,7 +61,7 @@ impl<'s> Candidates<'s> {
         Ok(match phases {
             Some([]) => Self::Finished,
             // This list is far shorter than that of an agent or a period.
-            Some([Phase::InDoubt]) if source.reads_all => {
+            Some([Phase::InDoubt]) if source.role.may_read_all() => {
                 Self::List(IntentFilter { agent: None, ..list })
             }
             _ if has_terms || selection.has_labels() => {

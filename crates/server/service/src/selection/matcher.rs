@@ -68,14 +68,13 @@ impl<'s> Matcher<'s> {
         let agent = selection.agent.as_ref().map(|name| principal(state, reader, "agent", name));
         let agent = reader.listed_agent(agent.transpose()?)?;
         let policy = query::policy_set(state, namespace)?;
-        let reads_all = reader.role.may_read_all();
-        let source = Source { state, namespace, policy, reads_all, bytes: Cell::new(0) };
+        let source = Source { state, namespace, policy, role: reader.role, bytes: Cell::new(0) };
         if let Some(subject) = &selection.subject {
             source.require_subject("subject", subject.name.as_deref())?;
         }
         let reach = match reader.role {
             role if role.may_administer() => TextReach::All,
-            _ if reads_all => TextReach::Review,
+            role if role.may_read_all() => TextReach::Review,
             _ => TextReach::Request,
         };
         Ok(Self {
@@ -239,11 +238,14 @@ impl<'s> Matcher<'s> {
         }
         let (state, namespace) = (self.source.state, self.source.namespace);
         let agent = query::agent(state, namespace, head.agent)?;
+        let is_withheld = self.reach == TextReach::Request
+            && StoredIntent::read(&self.source, head)?.is_withheld();
         Ok(text.abbreviates(head.id)
             || agent.is_some_and(|agent| text.is_in(agent.name.as_bytes()))
-            || query::has_text(state, namespace, head, self.reach, &|stored| {
-                self.source.count(stored.len());
-                text.is_in(stored)
-            })?)
+            || !is_withheld
+                && query::has_text(state, namespace, head, self.reach, &|stored| {
+                    self.source.count(stored.len());
+                    text.is_in(stored)
+                })?)
     }
 }

@@ -15,8 +15,9 @@ use payloads::meanings::{Meaning, Money};
 use payloads::{Payload, variable};
 use policy::PolicySet;
 use policy::resources::Comparison;
-use types::{NamespaceId, PayloadKind};
+use types::{NamespaceId, PayloadKind, Role};
 
+use crate::access::withheld::Withheld;
 use crate::response::problem::Problem;
 use crate::selection::values::unknown;
 
@@ -32,8 +33,8 @@ pub(super) struct Source<'s> {
     pub(super) state: &'s dyn Read,
     pub(super) namespace: NamespaceId,
     pub(super) policy: Arc<PolicySet>,
-    /// Whether the caller may know of the intents of other agents.
-    pub(super) reads_all: bool,
+    /// That of the caller.
+    pub(super) role: Role,
     pub(super) bytes: Cell<usize>,
 }
 
@@ -175,7 +176,15 @@ impl<'s> StoredIntent<'s> {
         Ok(self.payload.get_or_init(|| payload))
     }
 
+    /// Whether the caller may not see its payload. Repeated searches would reveal it.
+    pub(super) fn is_withheld(&self) -> bool {
+        Withheld::new(self.source.role, self.head, &self.content).payload
+    }
+
     fn bytes(&self) -> Result<Vec<u8>, Fault> {
+        if self.is_withheld() {
+            return Ok(Vec::new());
+        }
         let (source, head) = (self.source, self.head);
         let bytes = query::payload(source.state, source.namespace, head.id, head.revision)?;
         Ok(bytes.inspect(|bytes| source.count(bytes.len())).unwrap_or_default())

@@ -22,7 +22,7 @@ use types::{Digest, PostgresTarget, limits};
 
 use super::login::{log_in, of_code, timed_out};
 use super::pipeline::both;
-use crate::connectors::records::{Fault, invalid};
+use crate::connectors::records::{Fault, Refused, invalid};
 use crate::context::Context;
 use crate::pool::{PoolKey, Pools, PostgresConnection};
 
@@ -247,8 +247,31 @@ impl Session {
         of_code(reported.code(), why)
     }
 
+    /// An error in parsing an intent's SQL. No row was read, so the agent gets all of it.
+    pub(super) fn fault_of_parsing(&self, error: &Error) -> Fault {
+        match (self.fault_of_statement(error), error.as_db_error()) {
+            (Fault::Refused(refusal), Some(reported)) => {
+                Fault::Refused(Refused { why: self.message(reported), ..refusal })
+            }
+            (fault, _) => fault,
+        }
+    }
+
+    /// The server's error. A message that may quote a row follows its code and its constraint,
+    /// which are all that [`gate::without_quoted_values`] leaves for agents.
+    pub(super) fn reported(&self, error: &DbError) -> String {
+        // These are about connections, transactions, resources, locks, timeouts and privileges.
+        const ABOUT_THE_SERVER: [&str; 7] = ["08", "25", "40", "53", "55", "57", "42501"];
+        let (code, message) = (error.code().code(), self.message(error));
+        if ABOUT_THE_SERVER.iter().any(|class| code.starts_with(class)) {
+            return message;
+        }
+        let constraint = error.constraint().map(|name| format!(" in the constraint `{name}`"));
+        format!("PostgreSQL error {code}{}: {message}", constraint.unwrap_or_default())
+    }
+
     /// The server's message. Its details are left out: they may show rows that were not requested.
-    pub(crate) fn reported(&self, error: &DbError) -> String {
+    pub(crate) fn message(&self, error: &DbError) -> String {
         self.redactor.text(error.message())
     }
 

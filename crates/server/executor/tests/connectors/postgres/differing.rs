@@ -53,7 +53,7 @@ async fn current_values_are_read_as_the_server_has_them_and_no_others() {
     assert!(why.contains("has no column `nowhere`"), "{why}");
     let none = read(&json!([{"id": 1, "set": {"phone": 1}}, {"id": "x", "set": {"phone": 1}}]));
     let why = refused(reading.of(&none).await);
-    assert!(why.contains("payload.records[1] (x): invalid input"), "{why}");
+    assert!(why.contains("payload.records[1] (x): PostgreSQL error 22P02: invalid input"), "{why}");
 }
 
 #[tokio::test]

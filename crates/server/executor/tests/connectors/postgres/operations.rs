@@ -73,7 +73,7 @@ async fn a_refused_record_leaves_every_row_as_it_was() {
         (ALL, json!([delete(1), insert(2, json!({}))]),    "contacts already has such a row"),
         (ALL, json!([delete(1), delete(9)]),               "contacts has no such row"),
         (ALL, json!([delete(1), update]),                  "are the same row"),
-        (ALL, json!([insert(4, json!({})), insert(4, json!({}))]), "[1] (4): duplicate key"),
+        (ALL, json!([insert(4, json!({})), insert(4, json!({}))]), "(4): PostgreSQL error 23505"),
         (ALL, json!([delete(1), insert(4, json!({ "score": 1.234 }))]), "would round the number"),
         (ALL, json!([insert(4, json!({ "score": -1 }))]),  "score_is_positive"),
         (ALL, json!([insert(4, json!({ "id": 5 }))]),      "does not allow writes to `id`"),

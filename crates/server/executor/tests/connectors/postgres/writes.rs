@@ -62,7 +62,7 @@ async fn a_whole_number_goes_into_an_integer_however_it_is_written() {
         GRANT SELECT (visits, note), UPDATE (visits, note) ON contacts TO gate;";
     scene.admin.batch_execute(columns).await.unwrap();
     let why = refused(scene.write(7, &json!([{"id": 1, "set": {"visits": 5.5}}])).await);
-    assert!(why.contains("`visits`: invalid input syntax for type integer"), "{why}");
+    assert!(why.contains("`visits`: PostgreSQL error 22P02: invalid input syntax"), "{why}");
     let all: Value = serde_json::from_str(
         r#"[{"id": 1.0, "set": {"visits": 5.0, "note": 5.0, "score": 5.0}},
             {"id": 2, "set": {"visits": "7.0"}}, {"id": 3, "set": {"visits": 1e2}}]"#,
@@ -184,7 +184,7 @@ async fn the_table_itself_may_refuse() {
         .unwrap();
     #[rustfmt::skip]
     let cases = [
-        (json!({"phone": "late"}),       "payload.records[1] (2): nobody is called late"),
+        (json!({"phone": "late"}),       "[1] (2): PostgreSQL error P0001: nobody is called late"),
         (json!({"phone": "skip"}),       "a trigger or a policy of the table left rows unchanged"),
         (json!({"industry": "unknown"}), "violates foreign key constraint \"known\""),
     ];

@@ -79,7 +79,9 @@ async fn diff(call: Authed) -> Answered<api::Diff> {
             }
         };
         source.use_cache(&app.diffs, namespace)?;
-        Ok(page::print(&source, &selection, summary(source.preview.as_ref()), reader.role)?)
+        let withheld = reader.filter(&source.head, &mut source.content);
+        source.preview.iter_mut().for_each(|row| withheld.filter_preview(row));
+        Ok(page::print(&source, &selection, summary(source.preview.as_ref()), withheld)?)
     });
     let (body, point) = read.await?;
     Ok(Answer::bytes(StatusCode::OK, body).at(point))

@@ -11,6 +11,7 @@ use serde_json::value::{RawValue, to_raw_value};
 use super::records::{Record, Source};
 use super::selection::Selection;
 use super::totals::Totals;
+use crate::access::withheld::Withheld;
 use crate::intents::changes::summary_view;
 use crate::response::answer::json_bytes;
 use crate::response::redaction::redaction_view;
@@ -36,8 +37,13 @@ pub(super) fn print(
     source: &Source,
     selection: &Selection,
     mut preview: api::Preview,
-    role: types::Role,
+    withheld: Withheld,
 ) -> Result<Vec<u8>, Fault> {
+    let is_read = source.preview.as_ref().is_some_and(|row| row.rows.is_some());
+    let has_only_counts = withheld.payload || withheld.values && is_read;
+    // A search would reveal values too.
+    let summary = Selection::summary();
+    let selection = if has_only_counts { &summary } else { selection };
     let Page { records, matching, total, rest, totals, tally } =
         Page::of(source, selection, LISTED_CHANGES_MAX)?;
     let (head, next) = (&source.head, selection.window.end);
@@ -47,13 +53,7 @@ pub(super) fn print(
     }
     let room = records.iter().map(|(_, record)| record.get().len() + 1).sum::<usize>() + 1024;
     let (places, records) = records.into_iter().map(|(at, record)| (at + 1, record)).unzip();
-    let mut statement = source.statement()?;
-    // They may come from other tables, which an agent must not read in this way.
-    if let Some(statement) = statement.as_mut().filter(|_| !role.may_read_all()) {
-        statement.new_values.clear();
-        statement.amount_columns.clear();
-    }
-    let body = api::Diff {
+    let mut body = api::Diff {
         preview,
         intent_id: head.id.to_string(),
         revision: source.revision,
@@ -70,12 +70,20 @@ pub(super) fn print(
         total,
         rest_unfilled: source.rest_unfilled(&rest),
         rest,
-        statement,
+        statement: source.statement()?,
         summary: selection.wants_summary.then(|| totals.print(true)),
-        changes: changes(source, tally, LISTED_CHANGES_MAX, role.may_read_all())?,
+        changes: changes(source, tally, LISTED_CHANGES_MAX)?,
         redacted,
         records,
     };
+    if has_only_counts {
+        (body.next, body.matching, body.changes) = (None, 0, None);
+        (body.rest, body.rest_unfilled) = (Value::Null, Vec::new());
+        body.summary = Some(totals.print(false));
+        if let Some(statement) = &mut body.statement {
+            (statement.sample, statement.new_values, statement.amount_columns) = Default::default();
+        }
+    }
     Ok(json_bytes(&body, room))
 }
 
@@ -84,7 +92,7 @@ pub(crate) fn overview(
     source: &Source,
 ) -> Result<(api::DiffSummary, Option<api::ChangeSummary>), Fault> {
     let Page { totals, tally, .. } = Page::of(source, &Selection::summary(), LINK_CHANGES_MAX)?;
-    Ok((totals.print(false), changes(source, tally, LINK_CHANGES_MAX, true)?))
+    Ok((totals.print(false), changes(source, tally, LINK_CHANGES_MAX)?))
 }
 
 /// The changes of the tallied records, or else of a statement's sample.
@@ -92,11 +100,10 @@ fn changes(
     source: &Source,
     tally: Option<ChangeTally>,
     values_max: usize,
-    shows_computed: bool,
 ) -> Result<Option<api::ChangeSummary>, Fault> {
     let Some(tally) = tally else { return Ok(None) };
     Ok(Some(summary_view(&match source.statement_chunk()? {
-        Some(chunk) => statement_changes(chunk, values_max, shows_computed),
+        Some(chunk) => statement_changes(chunk, values_max),
         None => tally.finish(false),
     })))
 }

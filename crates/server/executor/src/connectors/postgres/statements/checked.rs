@@ -191,7 +191,7 @@ async fn check_calls(session: &Session, outline: &Outline) -> Result<(), Fault> 
 
 async fn parameter_types(session: &Session, statement: &Statement) -> Result<Vec<Type>, Fault> {
     let types = session.parameter_types(&statement.sql).await;
-    let types = types.map_err(|error| session.fault_of_statement(&error))?;
+    let types = types.map_err(|error| session.fault_of_parsing(&error))?;
     if types.len() != statement.outline.parameters {
         return Err(invalid("the server finds other parameters in the statement than the gate"));
     }
