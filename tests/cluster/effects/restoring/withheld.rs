@@ -37,7 +37,7 @@ gates:
 ";
 
 /// The options of reads that show more than the plain request.
-const QUERIES: [&str; 3] = ["", "?summary=true&preview=1", "?disclose=true"];
+const QUERIES: [&str; 4] = ["", "?summary=true&preview=1", "?disclose=true", "?after=0"];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_operation_shows_an_agent_a_value_of_the_target() {
@@ -87,7 +87,7 @@ async fn no_operation_shows_an_agent_a_value_of_the_target() {
     node.put("destinations", "crm.staff", &format!("{staff}execute: on_request\n")).await;
     let path = format!("/v1/intents/{}/rollback", overwrites[0]);
     answers.push(agent.call("POST", &path, &json!({})).await);
-    let held = node.agent.intent(&overwrites[0]).await.unwrap().body["audit_trail"].take();
+    let held = node.agent.intent(&overwrites[0]).await.unwrap().body["auditTrail"].take();
     let held = held.as_array().unwrap().iter().find_map(|one| one["metadata"]["rollback"].as_str());
     let restored = roll_back(&node.agent, &overwrites[1]).await;
     node.in_phase(&restored, "allowed").await;
@@ -198,10 +198,15 @@ impl Caller {
     async fn call(&self, method: &str, path: &str, body: &Value) -> String {
         let request = self.http.request(method.parse().unwrap(), format!("{}{path}", self.url));
         let request = if method == "GET" { request } else { request.json(body) };
-        let answer = request.bearer_auth(&self.key).send().await.unwrap();
+        let mut answer = request.bearer_auth(&self.key).send().await.unwrap();
         assert_ne!(answer.status(), 429, "{method} {path}");
         let route = path.split('?').next().unwrap();
-        format!("{method} {route}: {}", answer.text().await.unwrap())
+        // A stream does not end, and begins with what has happened so far.
+        let bytes = match route.ends_with("/stream") {
+            true => answer.chunk().await.unwrap().unwrap_or_default(),
+            false => answer.bytes().await.unwrap(),
+        };
+        format!("{method} {route}: {}", String::from_utf8_lossy(&bytes))
     }
 }
 

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use gate::{Caller, CommandReply, Gate};
 use ledger::forms::Reply;
-use ledger::query::Holdup;
+use ledger::query::{self, Holdup};
 use types::{IntentId, NamespaceId, Phase};
 
 use crate::access::withheld::Withheld;
@@ -34,7 +34,11 @@ pub(crate) fn told(
             let (holdup, meaning) = (holdup(gate, namespace, head.id, was_allowed), meaning()?);
             let mut content = Cow::Borrowed(&**content);
             if !content.decision.reasons.is_empty() {
-                Withheld::new(caller.agent.role, head, &content).filter_content(content.to_mut());
+                let withheld = Withheld::new(caller.agent.role, head, &content);
+                let reasons = &mut content.to_mut().decision.reasons;
+                let has_budget = reasons.iter().any(|reason| reason.rule == "budgets");
+                let is_target_read = has_budget && may_have_lookups(gate, namespace, head.id);
+                withheld.filter_reasons(reasons, is_target_read);
             }
             accepted(head, &content, form.for_answer(meaning))
                 .with_holdup(&holdup)
@@ -55,6 +59,15 @@ pub(crate) fn told(
         }
         _ => return Err(not_accepted(answer)),
     })
+}
+
+/// Whether an intent may have been judged with look-ups, which a reply does not say.
+fn may_have_lookups(gate: &Gate, namespace: NamespaceId, id: IntentId) -> bool {
+    let found = gate.look(|state, _| {
+        let Some(head) = query::head(state, namespace, id)? else { return Ok(true) };
+        Ok(query::content(state, namespace, id, head.revision)?.decision.lookups().is_some())
+    });
+    !matches!(found, Ok((false, _)))
 }
 
 /// What holds an intent back now, also for a replay. The intent is stored, so a failed read is no
