@@ -23,8 +23,9 @@ const WAIT_MS_MAX: u64 = 24 * 60 * 60 * 1_000;
 #[derive(Debug, Args)]
 #[command(
     subcommand_negates_reqs = true,
+    mut_arg("keep", |keep| keep.default_value("outcome")),
     after_help = "Example: \
-    qgate hook --listen 127.0.0.1:4011 --read 'Read,Glob,Grep' --keep outcome\n\n\
+    qgate hook --listen 127.0.0.1:4011 --read 'Read,Glob,Grep'\n\n\
     Then give each agent the settings that `qgate hook settings` prints."
 )]
 pub(crate) struct HookArgs {
