@@ -129,6 +129,10 @@ fn a_request_has_a_route_only_if_it_is_unambiguous() {
         ("content-encoding", "br", "unsupported"),
         ("if-match", "7", "http.s.patch"),
         ("x-request-id", "7", "contacts"),
+        ("x-b3-traceid", "7", "contacts"),
+        ("x-dry-run", "true", "unlisted_header"),
+        ("x-dry-run", "", "unlisted_header"),
+        ("cookie", "account=test", "unlisted_header"),
     ] {
         let mut request = request("PATCH /contacts/1", JSON, "{}").unwrap();
         request.headers_mut().insert(name, value.parse().unwrap());
@@ -322,7 +326,7 @@ proptest! {
         let as_form = encoder.extend_pairs(fields("", &body)).finish().replace("%3B", ";");
         let (kind, text) = if is_form { (FORM, as_form) } else { (JSON, body.to_string()) };
         let mut request = request(&line, kind, &text).unwrap();
-        for name in ["account", "cookie", "x-undeclared"] {
+        for name in ["account", "traceparent", "user-agent"] {
             request.headers_mut().insert(name, account.parse().unwrap());
         }
         let write = write(&request);

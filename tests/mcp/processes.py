@@ -13,11 +13,13 @@ import signal
 import socket
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Iterator
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
-from urllib.parse import urlsplit
+from urllib.parse import parse_qs, urlsplit
 
 HERE = Path(__file__).parent
 QGATE = os.path.abspath(shutil.which(os.environ.get("QGATE_BIN", "qgate")) or "qgate")
@@ -57,6 +59,25 @@ def send(url, body=None, headers=None, method=None):
     path = parts.path + (f"?{parts.query}" if parts.query else "")
     connection.request(method or ("GET" if body is None else "POST"), path, body, headers)
     return connection.getresponse()
+
+
+@contextlib.contextmanager
+def noting_requests() -> Iterator[tuple[str, list[dict[str, list[str]]]]]:
+    """The URL of a server that refuses each POST, and the queries that it has received."""
+    queries: list[dict[str, list[str]]] = []
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_POST(self) -> None:
+            self.rfile.read(int(self.headers["Content-Length"]))
+            queries.append(parse_qs(urlsplit(self.path).query))
+            self.send_error(400)
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}", queries
+        finally:
+            server.shutdown()
 
 
 def free_ports(count):

@@ -14,7 +14,7 @@ from urllib.parse import urlsplit
 import parity
 import pytest
 from clients import intent_in
-from processes import DEADLINE, QGATE, Gate, free_ports, node_file, send, until
+from processes import DEADLINE, QGATE, Gate, free_ports, node_file, noting_requests, send, until
 
 NUMBERS = itertools.count()
 
@@ -183,7 +183,7 @@ def test_a_held_call_that_claude_code_gives_up_is_withdrawn(processes, gate):
 
 
 def test_only_the_approved_call_that_ran_to_its_end_succeeds(processes, gate):
-    hook = Hook(processes, gate, "--keep", "outcome")
+    hook = Hook(processes, gate)
     asked = {"command": "echo asked"}
     for ran, response, outcome in [
         (asked | {"description": "Says it"}, {}, ("succeeded", None)),
@@ -199,6 +199,21 @@ def test_only_the_approved_call_that_ran_to_its_end_succeeds(processes, gate):
         assert "what it printed" not in stored
         assert ("other arguments" in told.get("additionalContext", "")) == ("echo other" in stored)
     assert "echo other" in stored
+
+
+def test_output_is_stored_on_request(processes, gate):
+    hook = Hook(processes, gate, "--keep", "result")
+    hook.before("Bash", {"command": "echo"})
+    hook.event("PostToolUse", tool_response={"stdout": "what it printed"})
+    assert "what it printed" in json.dumps(gate.intent(gate.intents(hook.prefix)[0]["id"]))
+
+
+@pytest.mark.parametrize(("expiry", "days"), [("3d", 30), ("30d", 60)])
+def test_the_key_of_a_call_outlasts_a_month_and_any_hold(processes, gate, expiry, days):
+    with noting_requests() as (endpoint, queries):
+        hook = Hook(processes, gate, "--expires-in", expiry, env={"QGATE_ENDPOINT": endpoint})
+        denial(hook.before("Write", {"a": 1}))
+    assert queries[0]["key_lifetime"] == [f"{days * 86_400}s"]
 
 
 def test_a_managed_hook_is_asked_again_when_the_input_changes(processes, gate):

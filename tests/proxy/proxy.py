@@ -6,6 +6,7 @@ import os
 import re
 import shlex
 import subprocess
+import uuid
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -120,9 +121,14 @@ class Proxy:
         return Program(self.processes, list(command), self.client_env | env)
 
     def script(self, *command: str, resume: str | None = None, job: str | None = None) -> Script:
-        options = ["--resume", resume] if resume else ["--job", job] if job else []
+        new_run = ["--run", uuid.uuid4().hex]
+        options = ["--resume", resume] if resume else ["--job", job] if job else new_run
         words = [QGATE, "proxy", "run", *options, "--", *command]
         return Script(self.processes, words, CLIENT_SECRET)
+
+    def resumed_in_shell(self, run: str, *command: str) -> Script:
+        """Runs a program with the variables of `qgate proxy env --resume`, and so as no job."""
+        return Script(self.processes, list(command), self.variables("--resume", run))
 
     def shell(self, text: str, **env: str) -> Script:
         """Runs commands as a user types them, with `qgate` on the path."""

@@ -1,5 +1,6 @@
 """The variables by which a program reaches the proxy, and the proxy's own access to a service."""
 
+import json
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from urllib.parse import parse_qs
@@ -52,6 +53,34 @@ def test_program_reaches_loopback_names_that_no_service_uses(
     for host, status in {"127.0.0.1": "200", "localhost": "401"}.items():
         url = f"http://{host}:{vendor.server_port}/v1/charges"
         assert proxy.run("curl", "-4so", "answer", "-w", "%{http_code}", url).output() == status
+
+
+def test_program_inherits_no_secret(processes: Processes, gate: Gate, vendor: Vendor) -> None:
+    proxy = proxy_for_service(processes, gate, "stripe", {"use": "stripe"}, vendor.server_port)
+    config = json.loads(proxy.config.read_text())
+    oauth2 = {
+        "token_url": "http://127.0.0.1/token",
+        "client_id": "proxy",
+        "client_secret": {"env": "CLIENT_SECRET"},
+        "refresh_token": {"env": "REFRESH_TOKEN"},
+        "jwt_bearer": {"key": {"env": "SIGNING_KEY"}, "subject": "a", "audience": "b"},
+    }
+    config["secrets"]["other"] = {"oauth2": oauth2, "hosts": ["127.0.0.1"]}
+    config["clients"]["other"] = {"token": {"env": "OTHER_TOKEN"}, "api_key": {"env": "OTHER_KEY"}}
+    proxy.config.write_text(json.dumps(config))
+    named = ["VENDOR_TOKEN", "CLIENT_SECRET", "REFRESH_TOKEN", "SIGNING_KEY"]
+    named += ["OTHER_TOKEN", "OTHER_KEY"]
+    secrets = dict.fromkeys([*named, "QGATE_API_KEY", "QGATE_ADMIN_KEY"], "canary")
+    line = "qgate proxy run --client scoring --job look -- env"
+    script = proxy.shell(line, OWN_SETTING="kept", **secrets)
+    script.expect_success()
+    seen = dict(line.split("=", 1) for line in script.lines("") if "=" in line)
+    assert {seen[name] for name in [*named, "SCORING_TOKEN"]} == {"kept-by-qgate-proxy"}
+    assert {name for name in seen if name.startswith("QGATE_")} == {
+        "QGATE_PROXY_TOKEN",
+        "QGATE_RUN",
+    }
+    assert seen["OWN_SETTING"] == "kept" and "canary" not in script.output()
 
 
 def test_rotated_refresh_token_survives_a_restart(

@@ -12,12 +12,11 @@ from pathlib import Path
 import pytest
 from processes import DEADLINE, QGATE, Gate, Processes, free_ports, kill, until
 from proxy import CLIENT_SECRET, Proxy, Script, gate_with_policy, proxy_for_service
-from test_resume import ORDERS, POLICY, SHOP, received, told
+from test_resume import LINK, ORDERS, POLICY, SHOP, received, told
 from vendor import Vendor
 
 TRANSFER = [sys.executable, str(Path(__file__).parent / "transfer.py")]
 ACCEPT = "--accept-earlier-writes"
-LINK = r"/#/intent/(\w+)\n"
 
 
 @pytest.fixture(scope="module")
@@ -68,6 +67,43 @@ def test_hold_never_reaches_the_script_and_a_finished_job_runs_nothing(
     again = start(shop, "debit large last")
     again.says("^qgate: the job pay has already finished")
     assert (exit_code(again), told(again), received(vendor)) == (0, "", "debit large last")
+
+
+@pytest.mark.parametrize(
+    "name",
+    ["scheduled__2027-01-09T06:00:00+00:00", "resume-1", "it's 5% a/b?c#d@e~resume-f", "é" * 256],
+    ids=["time", "separator", "punctuation", "longest"],
+)
+def test_job_can_have_any_name_of_a_run(
+    shop: Proxy, shop_gate: Gate, vendor: Vendor, name: str
+) -> None:
+    first = shop.script(*ORDERS, "a", "large", job=name)
+    held = first.says(LINK)
+    assert shop_gate.intent(held)["run"] == name
+    first.process.terminate()
+    second = follow_advice(shop, first)
+    shop_gate.approve(held)
+    second.expect_success()
+    shop.script(*ORDERS, "a", "large", job=name).says("has already finished")
+    assert received(vendor) == "a large"
+
+
+def test_name_that_the_gate_would_change_is_refused(shop: Proxy) -> None:
+    for name, why in {
+        "a" * 257: "1 to 256",
+        " ": "1 to 256",
+        "..": "`..`",
+        "a\tb": "control",
+    }.items():
+        refused = shop.script("true", job=name)
+        assert exit_code(refused) == 2 and why in refused.output()
+
+
+def test_resume_is_not_advised_for_a_run_that_has_finished_as_a_job(shop: Proxy) -> None:
+    start(shop, "a").expect_success()
+    later = start(shop, "large", "--run pay")
+    later.says("has finished as a job before")
+    assert "to resume" not in later.output()
 
 
 @pytest.mark.parametrize(("env", "code"), [({}, 3), ({"SWALLOW": "1"}, 1)])
@@ -380,8 +416,9 @@ def test_start_that_is_not_resumed_withdraws_the_hold_of_another_path(
     first = shop.script(*ORDERS, "a", "large", "b")
     shop_gate.approve(first.expect_refusal())
     second = shop.script(*ORDERS, "b", resume=first.run)
-    diverged = second.expect_refusal()
-    follow_advice(shop, second, "or, if the script skips what it has written").expect_success()
+    diverged = second.says(LINK)
+    kill(second.process)
+    shop.shell(f"qgate proxy run --run {first.run} -- {shlex.join(ORDERS)} b").expect_success()
     assert received(vendor) == "a b"
     assert shop_gate.intent(diverged)["phase"] == "cancelled"
 
@@ -389,5 +426,5 @@ def test_start_that_is_not_resumed_withdraws_the_hold_of_another_path(
 def test_hold_that_the_policy_asks_for_too_is_kept(shop: Proxy, shop_gate: Gate) -> None:
     first = shop.script(*ORDERS, "a")
     first.expect_success()
-    held = shop.script(*ORDERS, "large", resume=first.run).expect_refusal()
+    held = shop.script(*ORDERS, "large", resume=first.run).says(LINK)
     assert shop.script(*ORDERS, "large").expect_refusal() == held

@@ -3,8 +3,10 @@
 import json
 from http.client import HTTPResponse
 
-from processes import Processes, free_ports, send, until
-from proxy import Proxy, gate_with_policy
+import pytest
+from processes import Gate, Processes, free_ports, noting_requests, send, until
+from proxy import Proxy, gate_with_policy, proxy_for_service
+from test_resume import ORDERS, SHOP
 from vendor import TOKEN, Vendor
 
 POLICY = """
@@ -69,6 +71,18 @@ def test_key_lasts_as_long_as_its_service_says(processes: Processes, vendor: Ven
     shop = Shop(processes, vendor, key_lifetime="1s")
     assert shop.outcome("POST /orders", "small") == "sent"
     until(lambda: shop.outcome("POST /orders", "small") == "sent", "the key to expire")
+
+
+@pytest.mark.parametrize(("settings", "days"), [({}, 30), ({"expires_in": "30d"}, 60)])
+def test_key_outlasts_a_month_and_any_hold(
+    processes: Processes, gate: Gate, vendor: Vendor, settings: dict[str, str], days: int
+) -> None:
+    proxy = proxy_for_service(processes, gate, "shop", SHOP, vendor.server_port, **settings)
+    with noting_requests() as (endpoint, queries):
+        proxy.env |= {"QGATE_ENDPOINT": endpoint}
+        proxy.kill_and_restart()
+        proxy.run(*ORDERS, "own key").output()
+    assert queries[0]["repeat_window"] == [f"{days * 86_400}s"]
 
 
 def test_keys_approvals_and_doubts_outlast_a_rotation(processes: Processes, vendor: Vendor) -> None:

@@ -16,6 +16,7 @@ from vendor import Vendor
 
 HERE = Path(__file__).parent
 ORDERS = [sys.executable, str(HERE / "orders.py")]
+LINK = r"/#/intent/(\w+)\n"
 POLICY = """
 gates:
   - {name: orders, resource: orders, policies: [require_approval_when: payload.text == "large"]}
@@ -46,7 +47,7 @@ def received(vendor: Vendor) -> str:
     return " ".join(json.loads(body)["text"] for body in vendor.bodies)
 
 
-def test_stripe_script_that_is_resumed_twice_makes_each_write_once(
+def test_stripe_script_that_is_resumed_as_a_job_makes_each_write_once(
     processes: Processes, gate: Gate, vendor: Vendor
 ) -> None:
     proxy = proxy_for_service(processes, gate, "stripe", {"use": "stripe"}, vendor.server_port)
@@ -57,14 +58,12 @@ def test_stripe_script_that_is_resumed_twice_makes_each_write_once(
     gate.approve(first.expect_refusal())
     assert first.lines("refunded ") == refunds[:2]
 
-    second = proxy.script(*command, resume=first.run)
-    gate.approve(second.expect_refusal())
-    assert second.lines("refunded ") == refunds[:3]
-
     proxy.kill_and_restart()
-    third = proxy.script(*command, resume=first.run)
-    third.expect_success()
-    assert third.lines("refunded ") == refunds
+    second = proxy.script(*command, resume=first.run)
+    gate.approve(second.says(LINK))
+    second.expect_success()
+    assert second.lines("refunded ") == refunds
+    proxy.script(*command, resume=first.run).says("has already finished")
     assert [vendor.writes(f"ch_{charge}") for charge in "abcde"] == [1] * 5
 
 
@@ -133,6 +132,16 @@ def test_program_does_not_start_without_its_run_or_its_proxy(shop: Proxy, tmp_pa
     assert not (tmp_path / "started").exists()
 
 
+def test_run_without_a_name_is_refused_and_its_advice_works(shop: Proxy, vendor: Vendor) -> None:
+    orders = shlex.join([*ORDERS, "small"])
+    nameless = shop.shell(f"qgate proxy run -- {orders}")
+    assert (nameless.process.wait(DEADLINE), received(vendor)) == (2, "")
+    option = nameless.says(r"add (--job) NAME")
+    for _ in range(2):
+        shop.shell(f"qgate proxy run {option} january -- {orders}").expect_success()
+    assert received(vendor) == "small"
+
+
 def test_variables_resume_a_run_and_equal_writes_keep_their_answers(
     shop: Proxy, shop_gate: Gate, vendor: Vendor
 ) -> None:
@@ -155,12 +164,12 @@ def test_write_on_another_path_is_held_with_the_reason(
     shop_gate.approve(first.expect_refusal())
     other_path = [*ORDERS, "one", "other", "two", "large"]
     second = shop.script(*other_path, resume=first.run)
-    diverged = second.expect_refusal()
-    assert (told(second), received(vendor)) == ("1 held", "one two")
+    diverged = second.says(LINK)
+    assert received(vendor) == "one two"
     second.says("^qgate: Held .*takes another path than before")
 
     shop_gate.approve(diverged)
-    assert told(shop.script(*other_path, resume=first.run)) == "1 3 2 4"
+    assert told(second) == "1 3 2 4"
     assert received(vendor) == "one two other large"
 
 
@@ -169,10 +178,10 @@ def test_script_that_goes_on_after_refusals_takes_the_same_path(
 ) -> None:
     command = [*ORDERS, "--go-on", "declined", "large", "small"]
     first = shop.script(*command)
-    assert told(first) == told(shop.script(*command, resume=first.run)) == "402 held 2"
+    assert told(first) == told(shop.resumed_in_shell(first.run, *command)) == "402 held 2"
     shop_gate.approve(first.says(r"/#/intent/(\w+)\n"))
     for _ in range(2):
-        assert told(shop.script(*command, resume=first.run)) == "402 3 2"
+        assert told(shop.resumed_in_shell(first.run, *command)) == "402 3 2"
     assert received(vendor) == "declined small large"
 
 
@@ -181,7 +190,7 @@ def test_write_that_failed_and_later_succeeded_gets_both_answers(
 ) -> None:
     command = [*ORDERS, "--go-on", "locked", "unlock", "locked"]
     first = shop.script(*command)
-    assert told(first) == told(shop.script(*command, resume=first.run)) == "409 2 3"
+    assert told(first) == told(shop.resumed_in_shell(first.run, *command)) == "409 2 3"
     assert received(vendor) == "locked unlock locked"
 
 
@@ -212,8 +221,8 @@ def test_hold_that_another_run_has_begun_is_written_once(
     assert first.expect_refusal() == held
     shop_gate.approve(held)
     command = first.says(r"^qgate: to resume: (.*)")
-    assert [told(shop.shell(command)) for _ in range(2)] == ["1 2", "1 2"]
-    assert told(shop.script(*ORDERS, "large", resume=earlier.run)) == "held"
+    assert [told(shop.shell(command)) for _ in range(2)] == ["1 2", ""]
+    assert told(shop.resumed_in_shell(earlier.run, *ORDERS, "large")) == "held"
     assert received(vendor) == "large last"
 
 
@@ -225,7 +234,7 @@ def test_resume_stops_at_a_write_in_doubt(shop: Proxy, shop_gate: Gate, vendor: 
     shop_gate.reaches(lost, "in_doubt")
 
     second = shop.script(*ORDERS, "--go-on", "lost", "lost", "next", resume=first.run)
-    assert told(second) == "cannot_resume cannot_resume cannot_resume"
+    assert told(second) == "cannot_resume cannot_resume closed"
     second.says(f"{lost} is in doubt")
 
     # A reviewer can say that it has happened, but not what the vendor answered.
@@ -246,7 +255,7 @@ def test_resume_stops_at_the_write_of_a_killed_proxy(
     vendor.may_answer.set()
     assert told(first) == ""
     second = shop.script(*ORDERS, "--go-on", "cut", "next", resume=first.run)
-    assert (told(second), received(vendor)) == ("cannot_resume cannot_resume", "cut")
+    assert (told(second), received(vendor)) == ("cannot_resume closed", "cut")
 
 
 def test_resume_stops_at_an_undone_write(processes: Processes, vendor: Vendor) -> None:
@@ -256,32 +265,8 @@ def test_resume_stops_at_an_undone_write(processes: Processes, vendor: Vendor) -
     first = shop.script(*ORDERS, "small", "large", "next")
     undone = first.expect_refusal()
     shop_gate.write_and_undo(undone, shop.env["QGATE_API_KEY"])
-    second = shop.script(*ORDERS, "--go-on", "small", "large", "next", resume=first.run)
+    second = shop.resumed_in_shell(first.run, *ORDERS, "--go-on", "small", "large", "next")
     assert (told(second), received(vendor)) == ("1 cannot_resume cannot_resume", "small")
-    second.says(f"{undone} was undone")
-
-
-def test_expired_hold_is_held_anew(processes: Processes, shop_gate: Gate, vendor: Vendor) -> None:
-    shop = proxy_for_service(processes, shop_gate, "shop", SHOP, vendor.server_port)
-    config = shop.config.read_text()
-    command = [*ORDERS, "small", "large"]
-    first = shop.script(*command[:-1])
-    first.expect_success()
-
-    shop.config.write_text(json.dumps(json.loads(config) | {"expires_in": "1s"}))
-    shop.kill_and_restart()
-    expired = shop.script(*command, resume=first.run).expect_refusal()
-    shop_gate.reaches(expired, "expired")
-
-    shop.config.write_text(config)
-    shop.kill_and_restart()
-    again = shop.script(*command, resume=first.run)
-    held = again.expect_refusal()
-    assert held != expired and told(again) == "1 held"
-    assert "makes a new write" not in again.output()
-    shop_gate.approve(held)
-    assert told(shop.script(*command, resume=first.run)) == "1 2"
-    assert received(vendor) == "small large"
 
 
 def test_ignored_field_does_not_count_and_the_approved_value_is_sent(

@@ -46,6 +46,6 @@ def test_script_reaches_only_the_proxy(
     secrets = {"SALESFORCE_TOKEN": TOKEN, "QGATE_API_KEY": gate.agent_key}
     look = f"cat /proc/[0-9]*/environ; find {tmp_path} -type f -printf 'sees %f\\n'"
     (tmp_path / "job/look.sh").write_text(f"{{ {look}; }} | tr '\\0' '\\n'")
-    seen = proxy.shell("qgate proxy run -- bash sandbox.sh sh look.sh", **secrets)
+    seen = proxy.shell("qgate proxy run --run look -- bash sandbox.sh sh look.sh", **secrets)
     assert seen.lines("QGATE_RUN=") and not any(one in seen.output() for one in secrets.values())
     assert sorted(seen.lines("sees ")) == ["bundle.pem", "ca.pem", "wgetrc"]

@@ -32,6 +32,7 @@ class Vendor(ThreadingHTTPServer):
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
         self.bodies: list[bytes] = []
+        self.headers: list[dict[str, str]] = []
         self.loses_answers = False
         self.may_answer = threading.Event()
         self.may_answer.set()
@@ -48,6 +49,7 @@ class Handler(BaseHTTPRequestHandler):
         if self.headers["Authorization"] != f"Bearer {TOKEN}":
             self.send_error(401)
             return
+        self.server.headers.append({name.lower(): value for name, value in self.headers.items()})
         self.server.bodies.append(body)
         answer = ANSWER | {"id": str(len(self.server.bodies))}
         if body:

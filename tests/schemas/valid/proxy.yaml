@@ -17,6 +17,7 @@ services:
     listen: 127.0.0.1:4013
     credentials: {Authorization: "Bearer ${secret:shop}"}
     forward_headers: [Shop-Account]
+    drop_headers: [Shop-Client]
     idempotency_header: Request-Id
     formats: [json, form, text, binary]
     strip_prefixes: [/api]

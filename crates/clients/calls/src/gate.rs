@@ -13,7 +13,7 @@ use traces::{TRACEPARENT, TraceContext};
 use crate::changes::Cursor;
 use crate::intent::{self, Intent, Phase};
 use crate::json::Object;
-use crate::limits::GATE_WRITE_WAIT;
+use crate::limits::{GATE_WRITE_WAIT, key_lifetime};
 use crate::names::{resource_of, tool_of};
 use crate::nonces::Nonces;
 use crate::order::{self, Keep, Order};
@@ -48,8 +48,8 @@ pub struct Submission<'s> {
     pub tool: &'s str,
     /// Its payload.
     pub arguments: &'s RawValue,
-    /// Its `Idempotency-Key`.
-    pub key: String,
+    /// Its `Idempotency-Key`, if a later call can have the same.
+    pub key: Option<String>,
     /// Metadata that reviewers see, and that an equal call must share.
     pub origin: &'s Value,
     /// Stands for `origin` when calls are compared, if that changes with the API key.
@@ -122,9 +122,11 @@ impl Gate {
         if let Some(context) = call.context {
             body = body.with("context", context);
         }
+        let lifetime = call.key.as_ref().map(|_| seconds(key_lifetime(self.expires_in)));
         let mut request = Request::post(&["v1", "intents"], &Value::Null)
             .json_text(body.to_string())
-            .idempotency_key(call.key.clone());
+            .idempotency_key(call.key.clone().unwrap_or_else(client::fresh_key))
+            .query_if("key_lifetime", lifetime);
         request = identified(request, call.run, call.repeats);
         if let Some(digest) = &call.origin_digest {
             request = request.header("gate-call-metadata", digest);

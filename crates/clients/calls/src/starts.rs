@@ -37,10 +37,10 @@ pub struct Starts {
 /// How a program is started.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Beginning {
-    /// Whether it runs as a job.
+    /// Whether it runs as a job. Only then is its exit reported.
     pub is_job: bool,
-    /// Whether its exit with 0 will be reported.
-    pub reports_exit: bool,
+    /// Whether this may be the first start of its run.
+    pub may_be_new: bool,
     /// Whether its user accepts the earlier writes that followed an error.
     pub accepts_writes: bool,
 }
@@ -74,7 +74,7 @@ impl Gate {
         let body = api::RunRequest {
             start: Some(start.to_owned()),
             job: Some(how.is_job),
-            reports_exit: Some(how.reports_exit),
+            reports_exit: Some(how.is_job),
             accepts_writes: Some(how.accepts_writes),
             ..Default::default()
         };

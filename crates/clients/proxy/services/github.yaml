@@ -4,6 +4,7 @@
 origin: https://api.github.com
 credentials: { Authorization: "Bearer ${secret:github}" }
 forward_headers: [GraphQL-Features, X-GitHub-Api-Version]
+drop_headers: [Time-Zone, X-GH-Cache-TTL]
 formats: [json]
 # Clients add these for any host other than github.com.
 strip_prefixes: [/api/v3, /api]

@@ -5,6 +5,7 @@
 # composite and bulk requests, which can write to any object.
 credentials: { Authorization: "Bearer ${secret:salesforce}" }
 forward_headers: [Sforce-Auto-Assign, Sforce-Call-Options, Sforce-Duplicate-Rule-Header, Sforce-Query-Options]
+drop_headers: [X-PrettyPrint]
 formats: [json]
 routes:
   - match:

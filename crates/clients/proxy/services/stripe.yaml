@@ -2,6 +2,7 @@
 origin: https://api.stripe.com
 credentials: { Authorization: "Bearer ${secret:stripe}" }
 forward_headers: [Stripe-Account, Stripe-Context, Stripe-Version]
+drop_headers: [X-Stripe-Client-Telemetry, X-Stripe-Client-User-Agent]
 formats: [form]
 honours_keys_for: 24h
 # Not 409 or 424: another request with the same key may be running, or a bank may have acted.

@@ -17,6 +17,7 @@ use crate::answer::Refusal;
 use crate::config::{Config, is_plain};
 use crate::notices::Notice;
 use crate::resume::Start;
+use crate::run_name;
 
 /// Separates a token from the name of a run. It needs no escaping in a URL.
 pub(crate) const RUN_SEPARATOR: &str = "~";
@@ -104,12 +105,13 @@ impl Clients {
     }
 
     fn find(&self, credential: &str) -> Option<Caller> {
-        let (named, attempt) = split(credential, ATTEMPT_SEPARATOR);
-        let (token, run) = split(named, RUN_SEPARATOR);
+        let (token, rest) = split(credential, RUN_SEPARATOR);
+        let (run, attempt) = rest.map(|rest| split(rest, ATTEMPT_SEPARATOR)).unzip();
+        let run = if let Some(run) = run { Some(run_name::decoded(run)?) } else { None };
         let agent = self.0.get(&Digest::of(token.as_bytes()))?.clone();
-        let start = attempt.as_deref().and_then(|id| id.strip_prefix(SHARED_START));
+        let start = attempt.flatten().and_then(|id| id.strip_prefix(SHARED_START));
         let start = start.map(str::to_owned);
-        let attempt = attempt.filter(|_| start.is_none());
+        let attempt = attempt.flatten().filter(|_| start.is_none()).map(str::to_owned);
         Some(Caller { agent, token: token.to_owned(), run, attempt, start })
     }
 }
@@ -128,6 +130,6 @@ pub(crate) async fn token(config: &Config, name: &str) -> Result<String, String>
     }
 }
 
-fn split<'t>(text: &'t str, separator: &str) -> (&'t str, Option<String>) {
-    text.split_once(separator).map_or((text, None), |(head, tail)| (head, Some(tail.to_owned())))
+fn split<'t>(text: &'t str, separator: &str) -> (&'t str, Option<&'t str>) {
+    text.split_once(separator).map_or((text, None), |(head, tail)| (head, Some(tail)))
 }

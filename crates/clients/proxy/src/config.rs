@@ -13,11 +13,19 @@ use std::time::Duration;
 use hyper::http::uri::Authority;
 use outbound::{AddressRule, Roots, Secret, SecretDeclaration, Secrets, ValueSource};
 use serde::Deserialize;
+use serde_json::json;
 
 use crate::service::{Service, ServiceEntry};
 use crate::token_files::TokenFiles;
 
 const DEFAULT_PORT: u16 = 4012;
+/// The places in the source of a secret that can name an environment variable.
+const VARIABLES: [&str; 4] = [
+    "/env",
+    "/oauth2/client_secret/env",
+    "/oauth2/jwt_bearer/key/env",
+    "/oauth2/refresh_token/env",
+];
 
 /// A checked configuration.
 pub struct Config {
@@ -93,6 +101,17 @@ impl Config {
         self.clients.keys().next().filter(|_| self.clients.len() == 1).map(String::as_str)
     }
 
+    /// The environment variables from which it reads secrets, tokens and API keys.
+    #[must_use]
+    pub fn secret_variables(&self) -> Vec<String> {
+        let of_clients = self.clients.values().flat_map(|it| [json!(it.token), json!(it.api_key)]);
+        let sources = self.secrets.values().map(|secret| json!(secret)).chain(of_clients);
+        let names = sources.flat_map(|source| {
+            VARIABLES.map(|place| source.pointer(place)?.as_str().map(str::to_owned))
+        });
+        names.flatten().collect()
+    }
+
     /// The client that calls services, and the secrets for their credentials.
     pub(crate) fn egress(&self) -> Result<(Arc<outbound::Client>, Secrets), String> {
         let addresses = AddressRule::new(&self.outbound.allow)
@@ -147,9 +166,10 @@ impl Config {
         if let Some(name) = file.clients.keys().find(|name| !is_plain(name)) {
             return Err(format!("clients.{name}: a name has only letters, digits, `_` and `-`"));
         }
+        let expires_in = duration("expires_in", file.expires_in, 3 * 86_400, 1..=30 * 86_400)?;
         let (mut services, mut hosts) = (Vec::new(), Vec::new());
         for (name, entry) in file.services {
-            let service = Service::new(&name, entry, &base)
+            let service = Service::new(&name, entry, &base, expires_in)
                 .map_err(|why| format!("services.{name}: {why}"))?;
             if let Some(alias) = service.aliases.iter().find(|alias| hosts.contains(*alias)) {
                 return Err(format!(
@@ -166,7 +186,7 @@ impl Config {
             base,
             names: file.names,
             lease: duration("lease", file.lease, 30, 5..=900)?,
-            expires_in: duration("expires_in", file.expires_in, 3_600, 1..=30 * 86_400)?,
+            expires_in,
             pass_through: file.pass_through,
             clients: file.clients,
             services,

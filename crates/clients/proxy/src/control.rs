@@ -5,12 +5,13 @@
 use calls::Beginning;
 use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::{Method, Uri};
+use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 
 use crate::answer::{Refusal, Response, whole};
 use crate::clients::Caller;
 use crate::limits::RUN_INTENTS_MAX;
-use crate::resume::{Asker, Ending, advise, end, join, resume};
+use crate::resume::{Ending, advise, end, join, resume};
 
 /// The first segment of their paths.
 pub(crate) const PREFIX: &str = "qgate";
@@ -26,7 +27,9 @@ pub(crate) async fn answer(
     uri: &Uri,
 ) -> Result<Response, Refusal> {
     let (agent, gate) = (&caller.agent, &caller.agent.gate);
-    let segments: Vec<&str> = uri.path().split('/').skip(2).collect();
+    let segments = uri.path().split('/').skip(2);
+    let segments = Vec::from_iter(segments.map(|it| percent_decode_str(it).decode_utf8_lossy()));
+    let segments: Vec<&str> = segments.iter().map(AsRef::as_ref).collect();
     let value = |name: &str| {
         let mut fields = uri.query().unwrap_or_default().split('&');
         fields.find_map(|field| field.strip_prefix(name)?.strip_prefix('='))
@@ -42,8 +45,8 @@ pub(crate) async fn answer(
         ("GET", ["runs", run, "notices"]) => json!(agent.notices.after(run, number("after"))),
         ("POST", ["runs", run, "join"]) => json!(join(agent, run, flag("reports_exit")).await),
         ("POST", ["runs", run, "resume"]) => {
-            let (is_job, reports_exit) = (flag("job"), flag("reports_exit"));
-            let how = Beginning { is_job, reports_exit, accepts_writes: flag("accepts_writes") };
+            let (is_job, may_be_new) = (flag("job"), flag("may_be_new"));
+            let how = Beginning { is_job, may_be_new, accepts_writes: flag("accepts_writes") };
             json!(resume(agent, run, how).await.map_err(without_a_write)?)
         }
         ("POST", ["runs", _, "check"]) => {
@@ -63,9 +66,8 @@ pub(crate) async fn answer(
             }
         },
         ("GET", ["runs", run, "advice"]) => {
-            let (recorded, is_job) = (value("start"), flag("job"));
-            let asker = Asker { recorded, is_job, has_work_left: flag("work_left") };
-            json!(advise(gate, run, asker).await.map_err(without_a_write)?)
+            let advice = advise(gate, run, value("start"), flag("work_left")).await;
+            json!(advice.map_err(without_a_write)?)
         }
         _ => return Err(Refusal::bad_request("the proxy has no such route")),
     };

@@ -10,11 +10,12 @@ use serde_json::json;
 
 use crate::certificates::{BUNDLE_FILE, CA_FILE, authority, wget_settings};
 use crate::clients::{ATTEMPT_SEPARATOR, FIRST_START, RUN_SEPARATOR, SHARED_START, token};
-use crate::config::{Config, is_plain};
+use crate::config::Config;
 use crate::control::PREFIX;
 use crate::limits::{CHECK_POLL, JOIN_WAIT};
 use crate::notices::{Notice, Page};
 use crate::resume::{Advice, Begun, Ending};
+use crate::run_name;
 
 const LOOPBACK_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 /// How long the proxy may take to answer, and in addition to read all intents of a run.
@@ -50,9 +51,7 @@ impl Run {
         name: &str,
         address: Option<&str>,
     ) -> Result<Self, String> {
-        if !name.split('.').all(is_plain) {
-            return Err("the name of a run has only letters, digits, `_`, `-` and `.`".into());
-        }
+        let name = run_name::checked(name)?;
         if address.is_none() && (config.listen.port() == 0 || config.listen.ip().is_unspecified()) {
             return Err(format!("clients cannot connect to {}; pass --address", config.listen));
         }
@@ -96,7 +95,7 @@ impl Run {
         // The proxy is first asked without patience, so that a stopped one is reported at once.
         self.notices().await?;
         let request = self.post("resume").query("job", how.is_job.to_string());
-        let request = request.query("reports_exit", how.reports_exit.to_string());
+        let request = request.query("may_be_new", how.may_be_new.to_string());
         let request = request.query("accepts_writes", how.accepts_writes.to_string());
         let begun = self.ask(request.patience(JOURNAL_WAIT)).await?;
         if let Begun::Started { attempt, recorded, .. } = &begun {
@@ -155,7 +154,6 @@ impl Run {
     pub async fn advice(&self, has_work_left: bool) -> Result<Advice, String> {
         let request = Request::get(&[PREFIX, "runs", &self.name, "advice"])
             .query_if("start", self.recorded.as_deref())
-            .query("job", self.is_job.to_string())
             .query("work_left", has_work_left.to_string());
         self.ask(request.patience(JOURNAL_WAIT)).await
     }
@@ -220,7 +218,7 @@ impl Run {
         let shared = self.recorded.as_ref().filter(|start| *start != FIRST_START);
         let id = self.attempt.clone().or_else(|| Some(format!("{SHARED_START}{}", shared?)));
         let id = id.map(|id| format!("{ATTEMPT_SEPARATOR}{id}")).unwrap_or_default();
-        format!("{}{RUN_SEPARATOR}{}{id}", self.token, self.name)
+        format!("{}{RUN_SEPARATOR}{}{id}", self.token, run_name::encoded(&self.name))
     }
 
     fn post(&self, step: &str) -> Request {

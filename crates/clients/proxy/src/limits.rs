@@ -55,8 +55,6 @@ pub(crate) const REPORT_WAIT: Duration = Duration::from_secs(2);
 pub(crate) const DRAIN_WAIT: Duration = Duration::from_secs(20);
 /// The longest time for which an equal request without a key is refused.
 pub(crate) const REPEAT_WINDOW_MAX: Duration = Duration::from_secs(24 * 60 * 60);
-/// How long an idempotency key is remembered after its write, unless its service says otherwise.
-pub(crate) const KEY_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
 /// The longest lifetime that a service can give its keys.
 pub(crate) const KEY_LIFETIME_MAX: Duration = Duration::from_secs(90 * 24 * 60 * 60);
 /// How long after its first write a run can be resumed.

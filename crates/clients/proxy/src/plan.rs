@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use calls::{Effect, Repeats};
-use hyper::{HeaderMap, Request};
+use hyper::Request;
 use payloads::http::form::{self, Pairs};
 use payloads::http::{Encoding, Format, FromUrl, RESEMBLED_ROUTES_MAX};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
@@ -21,6 +21,7 @@ use crate::answer::Refusal;
 use crate::body::Body;
 use crate::git::{self, Push};
 use crate::graphql;
+use crate::headers::{FORMAT_HEADERS, header};
 use crate::near_miss::NearMiss;
 use crate::path::Path;
 use crate::pattern::{Params, is_method};
@@ -28,10 +29,6 @@ use crate::route::{self, Matched, Route};
 use crate::service::Service;
 use crate::target_key::TargetKey;
 
-/// The headers that say only how a body is written.
-const FORMAT_HEADERS: [&str; 2] = ["accept", "content-type"];
-const CONDITION_HEADERS: [&str; 4] =
-    ["if-match", "if-modified-since", "if-none-match", "if-unmodified-since"];
 /// What is escaped in the query of a read. Some servers take `;` for `&`.
 const ESCAPED: &AsciiSet = &CONTROLS.add(b';').add(b'\\');
 
@@ -129,6 +126,7 @@ impl Service {
             let query = utf8_percent_encode(request.uri().query().unwrap_or_default(), ESCAPED);
             return Ok(Plan::Read(parsed.into_outgoing(&query.to_string())));
         }
+        self.refuse_unlisted(request.headers())?;
         let route = found.as_ref().ok().map(|found| found.route);
         let mut write = self.write(parsed, found)?;
         self.add_twins(&mut write, route, mutations.as_deref())?;
@@ -146,16 +144,6 @@ impl Service {
         Ok(Plan::Write(Box::new(write)))
     }
 
-    /// Whether a header of a client's request is sent to the service.
-    pub(crate) fn forwards(&self, name: &str) -> bool {
-        name == self.idempotency_header || self.relayed_headers().any(|relayed| relayed == name)
-    }
-
-    fn relayed_headers(&self) -> impl Iterator<Item = &str> {
-        let declared = self.forward_headers.iter().map(String::as_str);
-        declared.chain(FORMAT_HEADERS).chain(CONDITION_HEADERS)
-    }
-
     fn path(&self, request: &Request<Bytes>, is_rebased: bool) -> Result<Path, Refusal> {
         let sent = request.uri().path();
         let prefixes = self.strip_prefixes.iter().filter(|_| is_rebased);
@@ -171,10 +159,7 @@ impl Service {
         route: Option<&Route>,
     ) -> Result<Parsed, Refusal> {
         let query = request.uri().query().unwrap_or_default();
-        let mut headers = BTreeMap::new();
-        for name in self.relayed_headers() {
-            headers.extend(header(request.headers(), name)?.map(|value| (name.to_owned(), value)));
-        }
+        let mut headers = self.relayed(request.headers())?;
         let mut no_type = String::new();
         let content_type = headers.get_mut("content-type").unwrap_or(&mut no_type);
         let body = Body::decode(content_type, request.body().clone(), route);
@@ -414,13 +399,4 @@ fn refuse_unsupported(request: &Request<Bytes>) -> Result<(), Refusal> {
         return Ok(());
     };
     Err(Refusal::unsupported(what))
-}
-
-/// The lines of a header as one value, unless that is empty.
-fn header(headers: &HeaderMap, name: &str) -> Result<Option<String>, Refusal> {
-    let lines: Result<Vec<&str>, _> =
-        headers.get_all(name).iter().map(|line| line.to_str()).collect();
-    let lines =
-        lines.map_err(|_| Refusal::bad_request(format!("the header {name} is not ASCII")))?;
-    Ok(Some(lines.join(", ")).filter(|value| !value.is_empty()))
 }

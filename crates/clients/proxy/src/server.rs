@@ -30,6 +30,7 @@ use types::glob;
 use crate::answer::{Refusal, Response, whole};
 use crate::clients::{Caller, Clients};
 use crate::config::{Config, Host};
+use crate::headers::UNLISTED_HEADER;
 use crate::limits::{
     BODIES_BYTES_MAX, BODY_BYTES_MAX, BODY_WAIT, CONNECT_WAIT, CONNECTIONS_MAX, DRAIN_WAIT,
     HEAD_BYTES_MAX, HEAD_WAIT, TUNNEL_LIFE, WRITES_MAX,
@@ -363,8 +364,10 @@ impl Proxy {
         let growth = request.body().len().saturating_sub(memory.num_permits());
         memory.merge(self.reserve(growth).ok_or_else(Refusal::busy)?);
         prepare::remove_token(&mut request, &caller.token)?;
-        upstream.log_dropped(request.headers());
         let plan = upstream.service.plan(&request, is_rebased)?;
+        if matches!(plan, Plan::Read(_)) {
+            upstream.log_dropped(request.headers());
+        }
         drop(request);
         let write = match plan {
             Plan::Read(request) => return Box::pin(upstream.read(&request)).await,
@@ -418,9 +421,11 @@ impl Proxy {
 
 fn notify(caller: &Caller, refusal: &Refusal) {
     caller.notify(refusal.code, &refusal.message, refusal.intent.as_deref());
-    // Such a request has not reached its job, and would have passed at another time.
-    if refusal.code == "busy" {
-        caller.close_job("the proxy was overloaded or stopping");
+    // Such a request has not reached its job, and may pass in its next start.
+    match refusal.code {
+        "busy" => caller.close_job("the proxy was overloaded or stopping"),
+        UNLISTED_HEADER => caller.close_job("a write had a header that its service does not list"),
+        _ => {}
     }
 }
 

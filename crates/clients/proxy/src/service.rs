@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use calls::Effect;
+use calls::limits::key_lifetime;
 use hyper::header::HeaderName;
 use payloads::http::Format;
 use serde::Deserialize;
@@ -13,7 +14,8 @@ use serde_json::Value;
 use url::Url;
 
 use crate::config::{Host, duration, is_plain, read_text};
-use crate::limits::{KEY_LIFETIME, KEY_LIFETIME_MAX, REPEAT_WINDOW_MAX};
+use crate::headers::OWN_HEADERS;
+use crate::limits::{KEY_LIFETIME_MAX, REPEAT_WINDOW_MAX};
 use crate::route::Route;
 
 const SHIPPED: [(&str, &str); 6] = [
@@ -23,17 +25,6 @@ const SHIPPED: [(&str, &str); 6] = [
     ("salesforce", include_str!("../services/salesforce.yaml")),
     ("slack", include_str!("../services/slack.yaml")),
     ("stripe", include_str!("../services/stripe.yaml")),
-];
-/// Headers that carry a client's token, or that only the proxy may set.
-pub(crate) const OWN_HEADERS: [&str; 8] = [
-    "accept-encoding",
-    "authorization",
-    "connection",
-    "content-length",
-    "cookie",
-    "host",
-    "proxy-authorization",
-    "transfer-encoding",
 ];
 
 /// Top-level fields of a JSON answer, each with the values that match.
@@ -49,6 +40,7 @@ pub(crate) struct ServiceEntry {
     listen: Option<SocketAddr>,
     credentials: Option<BTreeMap<String, String>>,
     forward_headers: Option<Vec<String>>,
+    drop_headers: Option<Vec<String>>,
     idempotency_header: Option<String>,
     formats: Option<Vec<ListedFormat>>,
     strip_prefixes: Option<Vec<String>>,
@@ -84,6 +76,7 @@ pub struct Service {
     pub(crate) listen: Option<SocketAddr>,
     pub(crate) credentials: BTreeMap<String, String>,
     pub(crate) forward_headers: Vec<String>,
+    pub(crate) drop_headers: Vec<String>,
     pub(crate) idempotency_header: String,
     pub(crate) formats: Vec<Format>,
     pub(crate) strip_prefixes: Vec<String>,
@@ -118,11 +111,16 @@ impl Service {
     /// The invalid key, and why.
     pub fn from_yaml(name: &str, yaml: &str) -> Result<Self, String> {
         let entry = serde_yaml::from_str(yaml).map_err(|error| error.to_string())?;
-        Self::new(name, entry, Path::new(""))
+        Self::new(name, entry, Path::new(""), Duration::ZERO)
     }
 
-    /// A file in `use` is relative to `directory`.
-    pub(crate) fn new(name: &str, own: ServiceEntry, directory: &Path) -> Result<Self, String> {
+    /// A file in `use` is relative to `directory`. Holds last for `expires_in`.
+    pub(crate) fn new(
+        name: &str,
+        own: ServiceEntry,
+        directory: &Path,
+        expires_in: Duration,
+    ) -> Result<Self, String> {
         let base = own.r#use.as_ref().map(|file| used(file, directory)).transpose()?;
         let base = base.unwrap_or_default();
         let (origin, host) = own
@@ -132,7 +130,6 @@ impl Service {
             .and_then(origin)
             .ok_or("set `origin` to a URL without a path, such as https://api.example.com")?;
         let credentials = own.credentials.or(base.credentials).unwrap_or_default();
-        let forward_headers = own.forward_headers.or(base.forward_headers).unwrap_or_default();
         let key_header = own.idempotency_header.or(base.idempotency_header);
         let window = own.repeat_window.or(base.repeat_window);
         let formats = own.formats.or(base.formats);
@@ -147,7 +144,8 @@ impl Service {
                 .into_iter()
                 .map(|(name, value)| (name.to_lowercase(), value))
                 .collect(),
-            forward_headers: forward_headers.iter().map(|name| name.to_lowercase()).collect(),
+            forward_headers: in_lower_case(own.forward_headers.or(base.forward_headers)),
+            drop_headers: in_lower_case(own.drop_headers.or(base.drop_headers)),
             idempotency_header: key_header.as_deref().unwrap_or("Idempotency-Key").to_lowercase(),
             formats: formats.into_iter().map(Format::from).collect(),
             strip_prefixes: own.strip_prefixes.or(base.strip_prefixes).unwrap_or_default(),
@@ -156,7 +154,7 @@ impl Service {
             key_lifetime: duration(
                 "key_lifetime",
                 own.key_lifetime.or(base.key_lifetime),
-                KEY_LIFETIME.as_secs(),
+                key_lifetime(expires_in).as_secs(),
                 1..=KEY_LIFETIME_MAX.as_secs(),
             )?,
             honours_keys_for: duration(
@@ -206,7 +204,7 @@ impl Service {
             return Err("a service's name has up to 128 letters, digits, `_` and `-`".into());
         }
         let mut relayed = self.forward_headers.iter().chain([&self.idempotency_header]);
-        let mut names = relayed.clone().chain(self.credentials.keys());
+        let mut names = relayed.clone().chain(self.credentials.keys()).chain(&self.drop_headers);
         if let Some(name) = names.find(|name| name.parse::<HeaderName>().is_err()) {
             return Err(format!("`{name}` is not a header name"));
         }
@@ -266,6 +264,10 @@ fn used(file: &str, directory: &Path) -> Result<ServiceEntry, String> {
         return Err(format!("{file}: move `use`, `listen` and `aliases` to the proxy's own file"));
     }
     Ok(entry)
+}
+
+fn in_lower_case(names: Option<Vec<String>>) -> Vec<String> {
+    names.iter().flatten().map(|name| name.to_lowercase()).collect()
 }
 
 fn origin(text: &str) -> Option<(String, Host)> {

@@ -24,7 +24,7 @@ use crate::limits::{
     UNUSED_LIFE,
 };
 use crate::plan::Outgoing;
-use crate::service::{OWN_HEADERS, Service};
+use crate::service::Service;
 
 /// Headers of an answer that concern only its connection, or that may give the client a session.
 const DROPPED_HEADERS: [&str; 8] = [
@@ -46,7 +46,7 @@ pub(crate) struct Upstream {
     idle: Mutex<Vec<KeptConnection>>,
     /// With the digest of the credentials that it knows. Building one costs more than a read.
     redactor: Mutex<Option<(Digest, Arc<Redactor>)>>,
-    /// The names of the clients' headers that were dropped.
+    /// The names of the unlisted headers that were dropped from reads.
     dropped: Mutex<HashSet<String>>,
 }
 
@@ -76,21 +76,12 @@ impl Upstream {
         Self { service, client, secrets, idle, redactor, dropped }
     }
 
-    /// Logs each header that is not forwarded, once, because it may change what a request does.
+    /// Logs each unlisted header of a read, once, because it may change the answer.
     pub(crate) fn log_dropped(&self, headers: &HeaderMap) {
-        let service = &self.service;
-        let is_replaced = |name: &str| {
-            (OWN_HEADERS.contains(&name) && name != "cookie")
-                || matches!(name, "expect" | "proxy-connection")
-                || service.credentials.contains_key(name)
-        };
-        let mut dropped = self.dropped.lock();
-        for header in headers.keys().map(hyper::header::HeaderName::as_str) {
-            let is_known = dropped.len() >= DROPPED_NAMES_MAX || dropped.contains(header);
-            if !is_known && !service.forwards(header) && !is_replaced(header) {
-                let service = &service.name;
+        for header in self.service.unlisted(headers) {
+            let (service, mut dropped) = (&self.service.name, self.dropped.lock());
+            if dropped.len() < DROPPED_NAMES_MAX && dropped.insert(header.to_owned()) {
                 tracing::info!(service, header, "header dropped; `forward_headers` would keep it");
-                dropped.insert(header.to_owned());
             }
         }
     }

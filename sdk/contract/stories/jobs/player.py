@@ -25,12 +25,8 @@ from .shop import Shop
 from .start import LiveStart
 from .story import Event, Job, Keys, Trouble
 
-MODES = {
-    "job": ("--job", "--job"),
-    "job-by-resume": ("--run", "--resume"),
-    "job-by-run": ("--run", "--run"),
-}
-"""The option of the first start, and that of later ones. Only `--job` must pass the stories."""
+MODES = {"job": "--job", "job-by-run": "--run"}
+"""The option of each start. Only `--job` must pass the stories."""
 
 _ACCEPT = "--accept-earlier-writes"
 _CLIENT = str(Path(__file__).parent.parent / "clients" / "job.py")
@@ -42,7 +38,7 @@ _START_SECONDS_MAX = 120
 class Player:
     def __init__(self, world: World, agent: Agent, name: str, job: Job, mode: str) -> None:
         self.name, self.evidence, self.history = name, Evidence(), History()
-        self._job, self._options = job, MODES[mode]
+        self._job, self._option = job, MODES[mode]
         world = replace(world, directory=world.directory / name, relay=Relay(world.gate_port))
         self.processes = Processes(world, agent)
         self._shop = Shop(job, self.evidence, self.history, self._see_write)
@@ -52,7 +48,7 @@ class Player:
         self._tasks: set[asyncio.Task[Any]] = set()
         self._failure: asyncio.Future[None] = asyncio.Future()
         self._settings: Document = {"story": name, "keys": job.keys.name, "skipped": {}}
-        self._run, self._is_new_run, self._accepts = name, True, False
+        self._run, self._accepts = name, False
         self._advised: list[str] | None = None
         self._seconds: list[asyncio.Task[None]] = []
 
@@ -113,7 +109,7 @@ class Player:
         await self.reviewer.catch_up()
         ends = asyncio.gather(*(start.script_ended() for start in self._starts))
         await asyncio.wait_for(ends, _START_SECONDS_MAX)
-        if self._has_finished() and self._options[1] == "--job":
+        if self._has_finished() and self._option == "--job":
             proxy = self._proxies[self._proxies[1].is_running]
             await proxy.start()
             self._accepts = False
@@ -141,7 +137,7 @@ class Player:
             "failed_when": {"ok": [False]},
             "routes": [write, {"match": "GET /read/*", "read": True}],
         }
-        if job.honours_keys and self._options[1] == "--job":
+        if job.honours_keys and self._option == "--job":
             service["honours_keys_for"] = "1h"
         self._proxies += [Proxy(processes, f"{name}.yaml", service) for name in ("first", "second")]
 
@@ -151,9 +147,8 @@ class Player:
         self._starts.append(start)
         self.evidence.starts.append(start.record)
         (self.processes.world.directory / "settings.json").write_text(json.dumps(self._settings))
-        options = ["--config", proxy.file, self._options[not self._is_new_run], self._run]
+        options = ["--config", proxy.file, self._option, self._run]
         options += [_ACCEPT] if self._accepts else []
-        self._is_new_run = False
         self.note(f"start {len(self._starts)}: qgate proxy run {' '.join(options)}")
         script = [sys.executable, "-I", "-S", _CLIENT, "script.py", "settings.json"]
         return start, ["proxy", "run", *options, "--", *script]
@@ -183,15 +178,13 @@ class Player:
                 return await self._edit_script(start, intent[0])
             if command := re.search(r"to (?:go on|resume): qgate (.*)", line):
                 self._advised = shlex.split(command[1])
-            if "has no writes in" in line:
-                self._is_new_run = True
 
     async def _edit_script(self, start: LiveStart, intent: str) -> None:
         write = await self.reviewer.look_up(intent)
         stop = next(step for step, sent in start.sent if sent == write and not start.receipts[step])
         before = {step: receipt for step, receipt in start.receipts.items() if step < stop}
         self._settings["skipped"] |= before | {stop: self._shop.receipts.get(write)}
-        self._run, self._is_new_run, self.evidence.was_edited = f"{self._run}.rest", True, True
+        self._run, self.evidence.was_edited = f"{self._run}.rest", True
         self.note(f"the operator makes the script skip the steps up to {stop}")
 
     async def _see_write(self) -> None:

@@ -65,13 +65,13 @@ struct RunArgs {
     /// Entry under `clients` that the program acts as, e.g. billing-bot, if there are several
     #[arg(long, value_name = "NAME")]
     client: Option<String>,
-    /// Run that its writes belong to, e.g. import-7. The default is a new run
+    /// Run that its writes belong to, e.g. import-7. Starting it again repeats them
     #[arg(long, value_name = "RUN")]
     run: Option<String>,
-    /// Run to start again without repeating its writes, e.g. import-7
+    /// Existing run to start again without repeating its writes, e.g. import-7
     #[arg(long, value_name = "RUN", conflicts_with = "run")]
     resume: Option<String>,
-    /// With --job or --resume, go on although the previous start wrote after an error and failed
+    /// With --job or --resume, go on although the previous start wrote after an error
     #[arg(long, conflicts_with = "run")]
     accept_earlier_writes: bool,
     /// Address at which the program reaches the proxy, e.g. proxy.internal:4012
@@ -91,10 +91,17 @@ pub(crate) async fn run(global: &Global, args: ProxyArgs) -> Outcome {
             output::line(shipped.map_err(Failure::usage)?.trim_end());
         }
         Some(ProxyCommand::Run { run, job, command }) => {
+            if job.is_none() && run.run.is_none() && run.resume.is_none() {
+                return Err(Failure::usage("the run has no name, so a retry would write again")
+                    .next(
+                        "add --job NAME, such as payroll-2027-01, or --run NAME to resume nothing",
+                    ));
+            }
             let (config, options) = (load()?, run.options(&args.config));
             let Some(run) = run.begin(&config, job, true).await? else { return Ok(Exit::Done) };
             let variables = run.environment(&config).map_err(invalid)?;
-            let code = script::run(run, variables, &options, &command).await?;
+            let program = script::program(&command, &config, variables);
+            let code = script::run(run, program, &options, &command).await?;
             std::process::exit(code);
         }
         Some(ProxyCommand::Env(run)) => {
@@ -124,7 +131,7 @@ pub(crate) async fn run(global: &Global, args: ProxyArgs) -> Outcome {
 }
 
 impl RunArgs {
-    /// Returns `None` for a job that has finished.
+    /// Returns `None` for a job that has finished. A resumed run that reports its exit is a job.
     async fn begin(
         self,
         config: &Config,
@@ -135,7 +142,7 @@ impl RunArgs {
         let client = client.ok_or_else(|| {
             Failure::usage("the file has several clients").next("name one with --client")
         })?;
-        let (is_job, accepts_writes) = (job.is_some(), self.accept_earlier_writes);
+        let (may_be_new, accepts_writes) = (job.is_some(), self.accept_earlier_writes);
         let resumed = job.or(self.resume);
         if accepts_writes && resumed.is_none() {
             return Err(Failure::usage(format!("{ACCEPT_OPTION} needs --job or --resume")));
@@ -152,7 +159,7 @@ impl RunArgs {
             }
             return Ok(Some(run));
         }
-        let how = Beginning { is_job, reports_exit, accepts_writes };
+        let how = Beginning { is_job: reports_exit, may_be_new, accepts_writes };
         let heading = "writes that an earlier start may have made after an error";
         match run.resume(how).await.map_err(Failure::refused)? {
             Begun::Started { after_errors, .. } => {

@@ -1,14 +1,15 @@
 //! `qgate proxy run`: runs a program behind the proxy, and passes on its signals and its exit code.
 //!
-//! Invariant: the program keeps its standard streams, and the exit code is 0 for a job only if the
-//! ledger has it as finished.
+//! Invariant: the program keeps its standard streams, and inherits no key of the gate or of a
+//! service. The exit code is 0 for a job only if the ledger has it as finished.
 
 use std::ffi::OsString;
 use std::os::unix::process::ExitStatusExt as _;
 use std::pin::pin;
 use std::time::Duration;
 
-use proxy::{Ending, Run};
+use mcp::ChildCommand;
+use proxy::{Config, Ending, Run};
 use qgate_terminal::failure::{Exit, Failure};
 use qgate_terminal::signals::StopSignals;
 use rustix::process::{Pid, Signal, kill_process};
@@ -22,17 +23,36 @@ use super::summary::{Printer, say};
 const CHECK_PAUSE: Duration = Duration::from_millis(250);
 /// A shell reports a process that a signal has ended as this plus the signal's number.
 const SIGNAL_BASE: i32 = 128;
+/// Stands for a secret, because many programs do not start without a key.
+const PLACEHOLDER: &str = "kept-by-qgate-proxy";
+
+/// The program of a command line, with the proxy's variables in place of the secrets.
+pub(super) fn program(
+    words: &[OsString],
+    config: &Config,
+    variables: Vec<(&str, String)>,
+) -> Command {
+    let (program, arguments) = (words[0].clone(), words[1..].to_vec());
+    let child = ChildCommand { program, arguments, hidden: Vec::new() };
+    let (mut program, secrets) = (child.command(), config.secret_variables());
+    for (name, _) in child.environment() {
+        if secrets.iter().any(|secret| name == **secret) {
+            program.env(name, PLACEHOLDER);
+        }
+    }
+    program.envs(variables);
+    program
+}
 
 /// Runs a program, and returns the exit code. `options` are repeated in the command to go on.
 pub(super) async fn run(
     run: Run,
-    variables: Vec<(&'static str, String)>,
+    mut program: Command,
     options: &[String],
     command: &[OsString],
 ) -> Result<i32, Failure> {
     let mut signals = StopSignals::new()?;
-    let spawned = Command::new(&command[0]).args(&command[1..]).envs(variables).spawn();
-    let mut child = spawned.map_err(|error| {
+    let mut child = program.spawn().map_err(|error| {
         Failure::usage(format!("cannot start {}: {error}", command[0].to_string_lossy()))
     })?;
     // This process may be killed before it prints its summary.

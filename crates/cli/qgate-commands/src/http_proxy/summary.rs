@@ -62,7 +62,6 @@ impl Printer {
             (true, true) => say(&format!("the job {name} has finished")),
             (true, false) => say(&format!("the job {name} has not finished{why_not}")),
             (false, _) if is_empty => return,
-            (false, _) if ending.is_stuck => say(&format!("the resume has stopped{why_not}")),
             (false, _) => {}
         }
         let is_listed = intents.is_ok();
@@ -76,11 +75,11 @@ impl Printer {
         let advice = if is_listed { self.run.advice(has_work_left).await.ok() } else { None };
         let Some(advice) = advice else {
             // Any command might need the option, or be refused.
-            let option = if is_job { "--job" } else { "--resume" };
             if has_work_left {
                 say(&format!(
                     "cannot tell what is left. Once the proxy and the gate answer, a start with \
-                     {option} {name} goes on, or says what it needs"
+                     {} goes on, or says what it needs",
+                    shell::option(if is_job { "job" } else { "resume" }, &name)
                 ));
             }
             return;
@@ -104,11 +103,6 @@ impl Printer {
         if let Some(obstacle) = &advice.obstacle {
             return say(obstacle);
         }
-        let line = |choice: &[String]| {
-            let mut words = [options, choice, &["--".to_owned()]].concat();
-            words.extend(command.iter().map(shell::word));
-            format!("qgate proxy run {}", words.join(" "))
-        };
         for Listed { id, .. } in intents.iter().filter(|intent| intent.phase == "in_doubt") {
             say(&format!(
                 "{id} has an unknown outcome. The next start repeats it if its service honours \
@@ -117,19 +111,18 @@ impl Printer {
         }
         let (label, option) =
             if self.run.is_job() { ("to go on:", "job") } else { ("to resume:", "resume") };
-        let mut choice = vec![shell::option(option, self.run.name())];
+        let mut words = [options, &[shell::option(option, self.run.name())]].concat();
         if !advice.unaccepted.is_empty() {
             list("writes that may have followed an error", &advice.unaccepted, LISTED_MAX);
             say("if one of them took back or replaced another write, as a refund does, DO NOT go \
                  on: that other write would count as made. Do what is left under a new name");
-            choice.push(ACCEPT_OPTION.to_owned());
+            words.push(ACCEPT_OPTION.to_owned());
         }
-        say(&format!("{label} {}", line(&choice)));
-        if advice.has_diverged && self.run.is_job() {
+        words.push("--".to_owned());
+        words.extend(command.iter().map(shell::word));
+        say(&format!("{label} qgate proxy run {}", words.join(" ")));
+        if advice.has_diverged {
             say("or, if the script skips what it has written, give the job a new name");
-        } else if advice.has_diverged {
-            let line = line(&[shell::option("run", self.run.name())]);
-            say(&format!("or, if the script skips what it has written: {line}"));
         }
     }
 

@@ -169,10 +169,10 @@ impl Checks {
         let origin: Value = ORIGIN_KEYS.into_iter().map(|key| (key, event.text(key))).collect();
         let (payload, context) = (input::payload(self.agent, tool, input), input::context(input));
         let arguments = raw(&payload);
-        let call = |key| Submission {
+        let call = |key: String| Submission {
             tool,
             arguments: &arguments,
-            key,
+            key: (self.agent != Agent::Gemini).then_some(key),
             origin: &origin,
             origin_digest: None,
             context: context.as_deref(),

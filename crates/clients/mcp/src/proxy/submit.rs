@@ -297,7 +297,7 @@ impl<'c> Call<'c> {
         Submission {
             tool: self.tool,
             arguments: &self.arguments,
-            key: client::fresh_key(),
+            key: None,
             origin: &self.metadata,
             origin_digest: Some(self.state.identity.unkeyed(&self.source)),
             context: self.meta.raw(META_CONTEXT),

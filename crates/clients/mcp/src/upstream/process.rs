@@ -23,7 +23,7 @@ const GROUP_POLL: Duration = Duration::from_millis(20);
 const WATCHDOG: &str =
     r#"read line; sleep "$2"; kill -s TERM -- "-$1" && sleep "$2" && kill -s KILL -- "-$1""#;
 
-/// A program that speaks MCP on its standard streams.
+/// A program that gets no key of the gate, such as an MCP server.
 #[derive(Debug, Clone)]
 pub struct ChildCommand {
     /// Its name or path.
@@ -44,7 +44,9 @@ pub(super) struct Process {
 }
 
 impl ChildCommand {
-    pub(super) fn spawn(&self) -> Result<Process, Error> {
+    /// Prepares its start, and closes this process to it.
+    #[must_use]
+    pub fn command(&self) -> Command {
         // Else a process of the same user could read this one's environment and memory in /proc.
         #[cfg(target_os = "linux")]
         if let Err(error) = set_dumpable_behavior(DumpableBehavior::NotDumpable) {
@@ -53,8 +55,13 @@ impl ChildCommand {
         #[cfg(not(target_os = "linux"))]
         tracing::warn!("on this system, the MCP server can read the proxy's environment");
         let mut command = Command::new(&self.program);
-        command.env_clear().envs(self.environment()).process_group(0);
-        command.args(&self.arguments).stdin(Stdio::piped()).stdout(Stdio::piped());
+        command.env_clear().envs(self.environment()).args(&self.arguments);
+        command
+    }
+
+    pub(super) fn spawn(&self) -> Result<Process, Error> {
+        let mut command = self.command();
+        command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped());
         let leader = command.kill_on_drop(true).spawn().map_err(|error| Error {
             what: format!("the MCP server {} cannot start: {error}", self.program.display()),
             next: "check the command after --, and PATH",
@@ -64,8 +71,8 @@ impl ChildCommand {
         Ok(Process { leader, group, watchdog: watchdog(group) })
     }
 
-    /// The variables that the server inherits.
-    pub(crate) fn environment(&self) -> impl Iterator<Item = (OsString, OsString)> {
+    /// The variables that it inherits.
+    pub fn environment(&self) -> impl Iterator<Item = (OsString, OsString)> {
         std::env::vars_os().filter(|(name, _)| {
             let name = name.to_string_lossy();
             !name.starts_with("QGATE_") && !self.hidden.iter().any(|hidden| *hidden == name)

@@ -207,7 +207,7 @@ impl<'d> Draft<'d> {
         });
         file.push(format!("credentials: {}\n", self.credentials()));
         if !self.headers.is_empty() {
-            file.push("# List those of these headers that change what a request does:\n".into());
+            file.push("# A write with one of these headers is refused until you list it:\n".into());
             file.push(format!("# forward_headers: {:?}\n", Vec::from_iter(&self.headers)));
         }
         file.extend(

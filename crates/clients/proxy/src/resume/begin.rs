@@ -100,7 +100,9 @@ async fn list(
     let listing = journal::list(&agent.gate, run, starts).await?;
     let listed = journal::require_complete(listing, starts, how.is_job)?;
     // A run has no intent yet if its first write has joined the hold of another run.
-    if !how.is_job && listed.is_empty() && !agent.notices.has_hold(run) {
+    let exists =
+        !listed.is_empty() || agent.notices.has_hold(run) || (how.is_job && starts.is_some());
+    if !exists && !how.may_be_new {
         return Err(cannot_resume(&format!(
             "this client has no writes in {run}; check the name, or start a new run"
         )));

@@ -53,7 +53,7 @@ pub(crate) async fn end(
     start: Option<&Start>,
     success: Option<&str>,
 ) -> Ending {
-    let Some(start) = start else {
+    let Some(start @ Start { job: Some(job), .. }) = start else {
         if let Some(recorded) = success {
             // Without this record, a resume only asks its user once more than it needs to.
             let _ = timeout(JOIN_WAIT, gate.record_success(run, recorded, false)).await;
@@ -64,24 +64,22 @@ pub(crate) async fn end(
         let attempt = start.attempt.lock();
         (attempt.why_stopped(), attempt.not_repeated())
     };
-    let (closed, is_stuck) = (start.job.as_ref().and_then(|job| job.end()), stopped.is_some());
+    let (closed, is_stuck) = (job.end(), stopped.is_some());
     let mut ending =
         Ending { is_finished: false, why_not: stopped.or(closed), is_stuck, not_repeated };
-    if start.job.is_some() {
-        let is_open = ending.why_not.is_none();
-        let left_out = start.attempt.lock().left_out_from_ms(is_open && success.is_some());
-        if left_out.is_some() {
-            ending.why_not = Some(LEFT_OUT.into());
-        }
-        if (left_out.is_some() || (is_open && success.is_none()))
-            && let Err(error) = gate.record_failure(run, &start.recorded, left_out).await
-        {
-            tracing::warn!(run, %error, "cannot record how a start has failed");
-        }
+    let is_open = ending.why_not.is_none();
+    let left_out = start.attempt.lock().left_out_from_ms(is_open && success.is_some());
+    if left_out.is_some() {
+        ending.why_not = Some(LEFT_OUT.into());
+    }
+    if (left_out.is_some() || (is_open && success.is_none()))
+        && let Err(error) = gate.record_failure(run, &start.recorded, left_out).await
+    {
+        tracing::warn!(run, %error, "cannot record how a start has failed");
     }
     if let Some(recorded) = success.filter(|_| ending.why_not.is_none()) {
-        match gate.record_success(run, recorded, start.job.is_some()).await {
-            Ok(()) => ending.is_finished = start.job.is_some(),
+        match gate.record_success(run, recorded, true).await {
+            Ok(()) => ending.is_finished = true,
             Err(error) if is_superseded(&error) => ending.why_not = Some(SUPERSEDED.into()),
             Err(error) => {
                 ending.why_not = Some(format!("the gate has not recorded its end: {error}"));
@@ -110,40 +108,39 @@ async fn withdraw(gate: &Gate, run: &str, ids: &[String]) -> Result<(), client::
     Ok(())
 }
 
-/// The start that asks for advice.
-pub(crate) struct Asker<'a> {
-    /// Names it in the ledger.
-    pub(crate) recorded: Option<&'a str>,
-    pub(crate) is_job: bool,
-    /// Whether there is a reason to start again. Only then is the whole journal read.
-    pub(crate) has_work_left: bool,
-}
-
-/// Makes the checks that the next start or an undo would make, and changes nothing.
-pub(crate) async fn advise(gate: &Gate, run: &str, asker: Asker<'_>) -> Result<Advice, Refusal> {
+/// Makes the checks that the next start, which is a job, or an undo would make. It changes
+/// nothing. `recorded` names the start that asks. The whole journal is read only if work is left.
+pub(crate) async fn advise(
+    gate: &Gate,
+    run: &str,
+    recorded: Option<&str>,
+    has_work_left: bool,
+) -> Result<Advice, Refusal> {
     let starts = gate.starts(run).await?;
     let (starts, mut advice) = (starts.as_ref(), Advice::default());
     let listing = journal::list(gate, run, starts).await?;
     if let Some(listing) = &listing {
         advice.has_gate_write = has_gate_write(gate, &listing.intents).await?;
     }
-    if !asker.has_work_left {
+    if !has_work_left {
         return Ok(advice);
     }
-    if starts.zip(asker.recorded).is_some_and(|(starts, own)| starts.present != own) {
+    if starts.zip(recorded).is_some_and(|(starts, own)| starts.present != own) {
         return Ok(Advice { obstacle: Some(SUPERSEDED.into()), ..advice });
     }
+    if starts.is_some_and(|starts| starts.finished_at.is_some()) {
+        let why = "this run has finished as a job before; do what is left under a new name";
+        return Ok(Advice { obstacle: Some(why.into()), ..advice });
+    }
     let read = async {
-        let listed = journal::require_complete(listing, starts, asker.is_job)?;
-        journal::read(gate, listed, starts, asker.is_job).await
+        let listed = journal::require_complete(listing, starts, true)?;
+        journal::read(gate, listed, starts, true).await
     };
     match read.await {
         Ok(journal) => {
             let mut waiting = journal.entries.iter().filter(|entry| entry.state == State::Waiting);
             advice.has_diverged = waiting.any(|entry| entry.has_diverged);
-            if journal::needs_acceptance(starts, asker.is_job) {
-                advice.unaccepted = journal.after_errors;
-            }
+            advice.unaccepted = journal.after_errors;
         }
         Err(refusal) if refusal.code == "cannot_resume" => advice.obstacle = Some(refusal.message),
         Err(refusal) => return Err(refusal),

@@ -17,7 +17,7 @@ pub(crate) use self::attempt::Step;
 pub use self::begin::Begun;
 pub(crate) use self::begin::{join, resume};
 pub use self::end::{Advice, Ending};
-pub(crate) use self::end::{Asker, LEFT_OUT, advise, end};
+pub(crate) use self::end::{LEFT_OUT, advise, end};
 pub(crate) use self::job::{Job, Ticket};
 pub(crate) use self::journal::identity;
 pub(crate) use self::starts::{Attempts, SUPERSEDED, Start, cannot_resume};

@@ -10,6 +10,7 @@ use super::attempt::Attempt;
 use super::job::Job;
 use crate::answer::Refusal;
 use crate::limits::RESUMED_RUNS_MAX;
+use crate::run_name;
 
 /// Why the gate refuses a start.
 pub(crate) const SUPERSEDED: &str = "a newer start of the run has taken the place of this one";
@@ -54,7 +55,8 @@ impl Attempts {
             Some(id) => self.find(run, id).map(drop),
             None if self.0.lock().contains_key(run) => Err(cannot_resume(&format!(
                 "{run} was resumed, and this is an earlier start of it. To go on with it in \
-                 another program, use `qgate proxy run --run {run}`"
+                 another program, use `qgate proxy run --run {}`",
+                run_name::quoted(run)
             ))),
             None => Ok(()),
         }

@@ -27,6 +27,7 @@ use crate::clients::{Caller, FIRST_START};
 use crate::limits::{REPORT_WAIT, RUNNING_WAIT, SUBMITS_MAX, TURN_WAIT};
 use crate::plan::Write;
 use crate::resume::{SUPERSEDED, Ticket, cannot_resume};
+use crate::run_name;
 use crate::upstream::{Connecting, Failure, Upstream};
 
 const DECLARE_REPEATS: &str =
@@ -99,7 +100,7 @@ impl Call {
             let submission = Submission {
                 tool: &write.resource,
                 arguments: &write.payload,
-                key: client::fresh_key(),
+                key: None,
                 origin: &write.metadata,
                 origin_digest: None,
                 context: None,
@@ -279,7 +280,8 @@ impl Call {
         if let Some(run) = self.caller.run.as_ref().filter(|_| is_resumable) {
             message = format!(
                 "{message} To start a whole script again without repeating its earlier writes, \
-                 use `qgate proxy run --resume {run}`."
+                 use `qgate proxy run --resume {}`.",
+                run_name::quoted(run)
             );
         }
         Refusal::new(code, message).about(&intent.id)
