@@ -61,7 +61,9 @@ class Player:
 
     def __init__(self, dev, options):
         self.dev, self.options = dev, options
-        self.agent = qg.Gate(dev.endpoints, dev.register(f"agent-{uuid.uuid4().hex}"))
+        self.agent = qg.Gate(
+            dev.endpoints, dev.register(f"agent-{uuid.uuid4().hex}"), require_scope=False
+        )
         self.writes, self.ids, self.started = [], {}, {}
         self.state = 70
         self.targets = ExitStack()
@@ -122,7 +124,7 @@ class Player:
 
     def rotate_key(self, step):
         key = rotate_key(self.dev, self.agent, overlap_seconds=step["rotate_key"])
-        self.agent = qg.Gate(self.dev.endpoints, key)
+        self.agent = qg.Gate(self.dev.endpoints, key, require_scope=False)
 
     def read(self, step):
         raw = self.agent.intent(self.ids[step["read"]]).raw
