@@ -45,8 +45,7 @@ pub struct Session {
     /// When the session ends.
     #[schema(format = DateTime)]
     pub expires_at: String,
-    /// For the session of an API key, the value of the header `Gate-Session-Proof`, without which
-    /// its cookie does not count.
+    /// The value of the header `Gate-Session-Proof`, without which the cookie does not count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub proof: Option<String>,
