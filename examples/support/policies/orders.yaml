@@ -50,7 +50,7 @@ gates:
             per: [subjects.order]
             within: 366d
             over: block
-            message: The refunds of an order cannot exceed its total. Offer at most what is left.
+            message: The refunds of an order cannot exceed its total. Offer a smaller amount.
 
       # This ends refunds before `order-total` can forget the first one.
       - block_when:
