@@ -267,7 +267,7 @@ fn used(file: &str, directory: &Path) -> Result<ServiceEntry, String> {
 }
 
 fn in_lower_case(names: Option<Vec<String>>) -> Vec<String> {
-    names.iter().flatten().map(|name| name.to_lowercase()).collect()
+    names.into_iter().flatten().map(|name| name.to_lowercase()).collect()
 }
 
 fn origin(text: &str) -> Option<(String, Host)> {
