@@ -23,7 +23,7 @@ use crate::request::attempt::Attempt;
 use crate::request::query_names;
 use crate::response::damage;
 use crate::response::problem::Problem;
-use crate::sign_in::SessionCookie;
+use crate::sign_in::cookie::SessionCookie;
 use crate::sign_in::sessions::{caller_of_session, caller_of_token};
 use crate::state::{App, InFlight};
 

@@ -18,7 +18,7 @@ use crate::response::answer::{Answer, Answered};
 use crate::response::problem::Problem;
 use crate::response::refusals::not_accepted;
 use crate::response::times::iso;
-use crate::sign_in::SessionCookie;
+use crate::sign_in::cookie::SessionCookie;
 use crate::sign_in::sessions::session_ended;
 use crate::state::App;
 

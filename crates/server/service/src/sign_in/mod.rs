@@ -2,7 +2,7 @@
 
 pub(crate) mod access;
 pub(crate) mod browser;
-mod cookie;
+pub(crate) mod cookie;
 mod key_sessions;
 pub(crate) mod sessions;
 

@@ -21,7 +21,7 @@ use crate::request::attempt::Attempt;
 use crate::request::call::{bounded, catch_up};
 use crate::response::problem::Problem;
 use crate::response::refusals::not_accepted;
-use crate::sign_in::SessionCookie;
+use crate::sign_in::cookie::SessionCookie;
 use crate::state::App;
 
 /// The access tokens that are becoming sessions on this node.
