@@ -103,7 +103,7 @@ async fn the_password_shows_up_nowhere() {
     );
     scene.admin.batch_execute(&raise).await.unwrap();
     let Outcome::Failed { why, .. } = scene.call(1, 7, &one()).await else { panic!("it raises") };
-    assert_eq!(why, "payload.records[0] (1): it is [secret]");
+    assert_eq!(why, "payload.records[0] (1): PostgreSQL error P0001: it is [secret]");
 
     std::fs::write(scene.folder.path().join("crm"), "canary of another").unwrap();
     let outcome = scene.call(1, 7, &one()).await;

@@ -90,6 +90,7 @@ fn differences(
     let check = |reason: &&Value| match reason["rule"].as_str().unwrap() {
         "destination_not_allowed" => "agent_scope",
         "rate_limits" => "rates",
+        "idempotency_key" => "windows",
         "unknown_windows" => "precaution",
         "preview_pending" => "preview",
         "standing_approval" => "standing_approvals",
