@@ -113,7 +113,7 @@ test("after a decision the page says what happens next, and moves on", async (t)
     await checkScreen(page, "change-budgets");
 });
 
-test("a failed preview shows the new values, and an agent's queue shows its changes", async (t) => {
+test("a failed preview shows the new values, and an agent's queue shows no old ones", async (t) => {
     const { gate, shop } = await startPrices(t);
     shop.stop();
     const payload = { records: [{ id: "BK-020", set: { price: 61 } }] };
@@ -125,7 +125,8 @@ test("a failed preview shows the new values, and an agent's queue shows its chan
     await checkScreen(page, "change-unread");
 
     const own = await openPage(t, gate, { key: gate.keys.agent });
-    await reads(own, "BK-007 price 34 → 340");
+    await reads(own, "Update price of record BK-007");
+    assert.doesNotMatch(await own.locator("main").innerText(), /34 →/);
     await checkScreen(own, "change-own-queue");
 });
 

@@ -22,7 +22,8 @@ def test_an_allowed_call_takes_two_requests_and_two_log_entries(shop, processes,
     hook = Hook(processes, gate, env=relay.env)
     assert hook.before("Write", {"a": 1})["updatedInput"] == {"a": 1}
     hook.event("PostToolUse", tool_response={})
-    assert routes_about(relay, gate.intents(hook.prefix)) == [SUBMIT, REPORT]
+    lasting = f"{SUBMIT}?key_lifetime={30 * 86400}s"
+    assert routes_about(relay, gate.intents(hook.prefix)) == [lasting, REPORT]
 
     client = shop.connect(env=relay.env)
     # A proxy lists the open calls once, before its first one.
