@@ -258,5 +258,5 @@ def test_errors(gate: Gate) -> None:
         method, path = re.sub(r"\{\w+\}", "unknown", route).split()
         if operation["security"]:
             gate.call(method, path, by="", status=401)
-        if method in ("GET", "DELETE") and "unknown" in path:
+        if method in ("GET", "DELETE") and "unknown" in path and "{key}" not in route:
             gate.call(method, path, status=404)

@@ -92,11 +92,13 @@ test("without a key, an open call without a scope stops an equal call with one",
 });
 
 test("a call with a scope and a key does not run if its key cannot be checked", async (t) => {
-  let claims = false;
-  const proxy = await serve(t, (seen) => forward(dev, seen, { claims }));
+  let isChecked = false;
+  const missing = { status: 404, body: { error: "not_found", message: "no such route" } };
+  const proxy = await serve(t, (seen) => (isChecked ? forward(dev, seen) : missing));
   const gate = (await newAgent(dev)).client({ endpoint: proxy.url });
   const send = (write) => gate.run({ ...ALLOW, key: "may", scope: "eu" }, MAY, write);
-  assert.match((await thrown(Misconfigured, send(never))).message, /Gate-\* headers/);
-  claims = true;
+  await assert.rejects(send(never), /no such route/);
+  assert.equal(proxy.sent("/v1/intents").length, 0);
+  isChecked = true;
   assert.equal((await send(() => 1)).value, 1);
 });
