@@ -137,4 +137,6 @@ features! {
     Replacement = 18,
     /// The audit log has the key and the address of each submit, and the node of each write.
     Origins = 18,
+    /// What a definition leaves out takes the safe default, and what cannot be judged is held.
+    SafeDefaults = 19,
 }
