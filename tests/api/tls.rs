@@ -240,9 +240,11 @@ fn a_certificate_marked_as_a_ca_is_explained_with_a_command_that_replaces_it() {
          -out tls.crt",
     );
     site.logs(marked);
-    assert!(
-        site.curl(0, "/livez", &["--cacert", "tls.crt", "-w", "%{http_code}"]).ends_with("200")
-    );
+    // Each listener reloads by itself, so the warning may be that of another.
+    until("curl accepts the certificate", || {
+        let answer = site.curl(0, "/livez", &["--cacert", "tls.crt", "-w", "%{http_code}"]);
+        answer.ends_with("200").then_some(())
+    });
     let health = ["--ca-file", "tls.crt", "health"];
     let refused = said(&site.qgate("https://localhost", &health));
     assert!(refused.contains(marked), "{refused}");
