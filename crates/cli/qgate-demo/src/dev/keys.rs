@@ -69,6 +69,47 @@ pub(crate) async fn register(admin: &Client, name: &str, role: Role) -> Result<S
     if answer.profile.role.as_str() != role.name() {
         return Err(Failure::refused(format!("the gate did not register {name} as {role}")));
     }
-    let key = answer.api_key;
-    key.ok_or_else(|| Failure::refused(format!("the key of {name} was lost; run this again")))
+    // A request that is retried, as during an election, is answered without its key.
+    let mut key = answer.api_key;
+    loop {
+        if let Some(key) = key {
+            return Ok(key);
+        }
+        let path = ["v1", "agents", &answer.agent_id, "rotate-key"];
+        let rotated = admin.post(&path, &api::RotateKeyRequest::default()).await?;
+        key = rotated.read::<api::RotatedKey>()?.api_key;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hyper::StatusCode;
+    use serde_json::json;
+
+    use super::*;
+    use crate::demo::server::{Received, Server, Target, TargetResponse};
+
+    /// A gate that answers a registration as it answers its retry: without the key.
+    struct Retried;
+
+    impl Target for Retried {
+        fn take(&mut self, request: &Received) -> TargetResponse {
+            let is_rotation = request.line() == "POST /v1/agents/agt_1/rotate-key";
+            let answer = json!({
+                "agent_id": "agt_1", "agentId": "agt_1", "name": "bot", "role": "agent",
+                "status": "active", "risk_tier": "standard", "allowed_policies": [],
+                "allowed_destinations": [], "created_at": "2027-01-01T00:00:00Z",
+                "key_id": "key_1", "overlap_seconds": 0, "apiKey": is_rotation.then_some("new"),
+            });
+            (StatusCode::OK, answer)
+        }
+    }
+
+    #[tokio::test]
+    async fn a_key_whose_answer_was_lost_is_replaced() {
+        let gate = Server::start(Retried).await.unwrap();
+        let settings = Settings::new(vec![gate.url("").parse().unwrap()]);
+        let admin = Client::new(settings.with_key("admin")).unwrap();
+        assert_eq!(register(&admin, "bot", Role::Agent).await.unwrap(), "new");
+    }
 }
