@@ -78,17 +78,17 @@ async fn a_replaced_cluster_sends_nothing_until_an_operator_goes_back_to_it() {
     let before = own_objects();
     requests.lock().unwrap().clear();
 
-    old.start_again().await;
+    old.start_replaced().await;
     old.reviewer.post(&["v1", "intents", &payout, "approve"], &json!({})).await.unwrap();
     assert_refuses_claims(&old, &new_id).await;
     // The ledger remembers, so a node stays silent even if it cannot see the bucket.
     old.kill_9();
     old.configure(|text| text.replace("buckets/backup", "buckets/elsewhere"));
-    old.start_again().await;
+    old.start_replaced().await;
     assert_refuses_claims(&old, &new_id).await;
     old.stop();
     old.configure(|text| text.replace("buckets/elsewhere", "buckets/backup"));
-    old.start_again().await;
+    old.start_replaced().await;
     let freeze = assert_refuses_claims(&old, &new_id).await;
     new.wait_for_backup().await;
     assert_eq!(rehearse(&old, &[]).1["cluster_id"], new_id);
@@ -108,14 +108,15 @@ async fn a_replaced_cluster_sends_nothing_until_an_operator_goes_back_to_it() {
     // It sends nothing until its backup records the return, so a restore now chooses it.
     assert_eq!(rehearse(&old, &[]).1["cluster_id"], old_id);
     assert_mode(&old, "production").await;
+    assert_eq!(old.ready_body().await["status"], "ok");
     requests.lock().unwrap().clear();
-    new.start_again().await;
+    new.start_replaced().await;
     assert_refuses_claims(&new, &old_id).await;
     assert_eq!(places_reached(&requests, "new"), [""; 0]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cluster_warns_if_its_backup_has_vanished_during_an_outage() {
+async fn a_cluster_waits_for_an_operator_if_its_backup_has_vanished_during_an_outage() {
     let directory = TempDir::new().unwrap();
     let home = directory.path();
     let mut node = Node::start(home, &settings(home, "old")).await;
@@ -125,6 +126,14 @@ async fn a_cluster_warns_if_its_backup_has_vanished_during_an_outage() {
     fs::rename(home.join("buckets"), home.join("unmounted")).unwrap();
     node.start_again().await;
     node.wait_for_log("no backup of this cluster");
+    let admin_key = fs::read_to_string(home.join("admin.key")).unwrap();
+    let doctor = node.qgate(admin_key.trim(), &["doctor", "--json"]);
+    let says_why = String::from_utf8_lossy(&doctor.stdout).contains("no backup of this cluster");
+    assert!(says_why && !doctor.status.success(), "{doctor:?}");
+    assert!(!home.join("buckets/backup").exists());
+
+    let warning = node.warning("backup_awaited").await;
+    fs::remove_file(home.join(warning.rsplit('`').nth(1).unwrap())).unwrap();
     node.wait_for_backup().await;
     node.stop();
 }
@@ -159,9 +168,13 @@ async fn force_new_refuses_a_node_that_is_older_than_the_backup() {
 
     let (is_made, said) = force_new(home, &home.join("data"), &more, &[]);
     assert!(is_made && !said.contains("backup"), "{said}");
-    let unreadable = more.replace("buckets/backup", "node.yaml");
-    let (is_made, said) = force_new(home, &home.join("data"), &unreadable, &[]);
-    assert!(is_made && said.contains("cannot be compared with the backup"), "{said}");
+    for place in ["node.yaml", "unmounted"] {
+        let unreadable = more.replace("buckets/backup", place);
+        let (is_made, said) = force_new(home, &home.join("data"), &unreadable, &[]);
+        assert!(!is_made && said.contains("cannot be compared with the backup"), "{said}");
+        let insist = said.split(' ').find(|word| word.starts_with("--even-if")).expect(&said);
+        assert!(force_new(home, &home.join("data"), &unreadable, &[insist]).0);
+    }
 
     let of_mount_point = home.join("forced/lost+found");
     fs::create_dir_all(&of_mount_point).unwrap();

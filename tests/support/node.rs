@@ -161,7 +161,20 @@ impl Node {
         self.start_again_under(&[]).await;
     }
 
-    /// The same under a wrapper, as in [`Self::start_under`].
+    /// Starts it again, and waits until it is unready only because its cluster is replaced.
+    pub async fn start_replaced(&mut self) {
+        self.starts += 1;
+        self.process = serve(&self.home, self.starts, &[]);
+        let http = client::TlsFiles::default().transport(false).unwrap().build().unwrap();
+        let url = format!("{}/readyz", self.http);
+        eventually("it is not ready, because it is replaced", || async {
+            let answer = http.get(&url).send().await.ok().filter(|got| got.status() == 503)?;
+            answer.text().await.ok()?.contains("not_replaced").then_some(())
+        })
+        .await;
+    }
+
+    /// Starts it again under a wrapper, as in [`Self::start_under`].
     pub async fn start_again_under(&mut self, before: &[&str]) {
         self.starts += 1;
         self.process = serve(&self.home, self.starts, before);

@@ -62,6 +62,7 @@ impl Backup {
     pub(crate) fn settings(&self) -> BackupSettings {
         BackupSettings {
             bucket: Arc::new(self.bucket.clone()),
+            url: "s3://simulated/backup".into(),
             upload_every: Duration::from_millis(250),
             base_every: self.base_every,
             retention: self.retention,

@@ -131,30 +131,36 @@ impl NewNode {
             newer.map_err(|error| error.to_string())
         };
         let compared = tokio::time::timeout(COMPARE_WITHIN, compared).await;
-        match compared.unwrap_or_else(|_| Err("the bucket does not answer".into())) {
-            Ok(None) => {}
+        let failure = match compared.unwrap_or_else(|_| Err("the bucket does not answer".into())) {
+            Ok(None) => return Ok(()),
             Ok(Some(ListedBackup { folder, last_upload, .. })) => {
-                let data_dir = &self.config.data_dir;
-                if let Err(error) = empty(data_dir) {
-                    note(&format!("warning: empty {} yourself: {error}", shell::path(data_dir)));
-                }
                 let what = format!(
                     "the backup is newer than the surviving node; its last upload was at {}",
                     last_upload.map(time_text).unwrap_or_default()
                 );
-                return Err(Failure::refused(what).next(format!(
+                Failure::refused(what).next(format!(
                     "run `qgate cluster restore` with `{} {}`, or add --even-if-backup-is-newer \
                      to lose the backup's later changes",
                     shell::option("from", url),
                     shell::option("cluster", &folder),
-                )));
+                ))
             }
-            Err(why) => note(&format!(
-                "warning: the surviving node cannot be compared with the backup at {url}, which \
-                 may have more changes: {why}"
-            )),
+            Err(why) => {
+                let what = format!(
+                    "the surviving node cannot be compared with the backup at {url}, which may \
+                     have later changes: {why}"
+                );
+                Failure::refused(what).next(
+                    "mount or repair the bucket, or add --even-if-backup-is-newer to go on \
+                     without it",
+                )
+            }
+        };
+        let data_dir = &self.config.data_dir;
+        if let Err(error) = empty(data_dir) {
+            note(&format!("warning: empty {} yourself: {error}", shell::path(data_dir)));
         }
-        Ok(())
+        Err(failure)
     }
 
     fn report(&self, output: Output, restored: &Restored) {

@@ -115,7 +115,8 @@ pub struct ForceNewArgs {
     /// Data directory of the surviving node, which must be stopped, e.g. old/data
     #[arg(long, value_name = "DIR")]
     pub from: PathBuf,
-    /// Use the node even if the continuous backup has later changes, which are then lost
+    /// Use the node even if the continuous backup cannot be read, or has later changes, which are
+    /// then lost
     #[arg(long)]
     pub even_if_backup_is_newer: bool,
     /// What both commands take.

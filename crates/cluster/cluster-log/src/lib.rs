@@ -61,6 +61,12 @@ pub enum ProposeError {
          new is accepted; decisions, reports and reads continue; ask an operator to free space"
     )]
     DiskFull,
+    /// Nothing happened: after an outage, the node cannot see whether its cluster was replaced.
+    #[error(
+        "this cluster may have been replaced, and sends nothing until it can read its backup; ask \
+         an operator to follow the warning in `qgate cluster status`"
+    )]
+    AwaitsBackup,
 }
 
 /// Which nodes may propose a command.

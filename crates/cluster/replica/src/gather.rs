@@ -60,9 +60,10 @@ impl ReplySlot {
                 ProposeError::QueueFull | ProposeError::Slow | ProposeError::TooLarge => {
                     ForwardError::QueueFull
                 }
-                ProposeError::NoLeader | ProposeError::Stopping | ProposeError::OutOfService => {
-                    ForwardError::NotLeader
-                }
+                ProposeError::NoLeader
+                | ProposeError::Stopping
+                | ProposeError::OutOfService
+                | ProposeError::AwaitsBackup => ForwardError::NotLeader,
                 ProposeError::Unknown | ProposeError::Behind | ProposeError::DiskFull => {
                     ForwardError::Unknown
                 }

@@ -285,7 +285,9 @@ impl FailedMeters {
             }
             ProposeError::NoLeader => &self.no_leader,
             ProposeError::Unknown | ProposeError::Behind => &self.unknown,
-            ProposeError::Stopping | ProposeError::OutOfService => &self.stopping,
+            ProposeError::Stopping | ProposeError::OutOfService | ProposeError::AwaitsBackup => {
+                &self.stopping
+            }
             ProposeError::DiskFull => &self.disk_quota,
         }
     }

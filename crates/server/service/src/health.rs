@@ -38,11 +38,13 @@ async fn ready(call: Principal) -> Answered<api::Readiness> {
     let limit = log.ready_wait();
     let fresh = log.read_point(Consistency::Linearizable, LogIndex(0));
     let fresh = tokio::time::timeout(limit, fresh).await.is_ok_and(|point| point.is_ok());
+    let is_replaced = log.cluster_mode() == Some(query::ClusterMode::Replaced);
     let checks = [
         ("log_healthy", status.healthy, "the replicated log on this node works"),
         ("leader_known", status.leader.is_some(), "a leader is known"),
         ("read_index", fresh, "a majority confirmed a read index in time"),
         ("feature_level", call.app.gate.is_serving(), "the feature level lets this node serve"),
+        ("not_replaced", !is_replaced, "no other cluster has taken over"),
     ];
     // These do not make the node unready: it can still do much, and a restart would not help.
     let takes_new = log.has_room();

@@ -59,6 +59,7 @@ impl Backup {
         let bucket = self.bucket.open(egress, base, bucket::Retries::Brief);
         Ok(BackupSettings {
             bucket: bucket.map_err(|why| invalid_bucket(&why))?,
+            url: self.bucket.url.clone(),
             upload_every: UPLOAD_EVERY,
             base_every: Duration::from_secs(self.base_interval_seconds),
             retention: Duration::from_secs(self.retention_seconds),

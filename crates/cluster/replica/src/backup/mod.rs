@@ -8,6 +8,7 @@ pub(crate) mod error;
 mod folder;
 pub(crate) mod histories;
 mod maintain;
+mod marker;
 pub(crate) mod mode;
 pub(crate) mod newer;
 pub(crate) mod read;

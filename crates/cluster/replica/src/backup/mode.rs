@@ -13,10 +13,11 @@ use ledger::query::{self, ClusterMode, Read};
 use tokio::time::{Instant, sleep};
 use types::LogTime;
 
+use crate::backup::marker;
 use crate::clock::Reading;
 use crate::shared::Core;
 
-/// How long a cluster waits for the bucket after an outage.
+/// How long a cluster waits after an outage for a bucket that has never had its backup.
 pub(super) const BUCKET_WAIT_MAX: Duration = Duration::from_secs(5);
 
 const POLL_EVERY: Duration = Duration::from_millis(10);
@@ -27,10 +28,22 @@ pub(super) struct Succession {
     /// The time on the monotonic clock at which the node must check again before it sends.
     checked_until_us: u64,
     pub(super) finding: Finding,
+    /// The bucket has had this cluster's backup, and the first check after an outage is not over.
+    pub(super) expects_backup: bool,
     /// The cluster is replaced, or has taken over again and the bucket does not say so yet.
     pub(super) awaits_upload: bool,
     /// A cache, and the version of caches at which it was read.
     recorded: Option<(u64, Recorded)>,
+}
+
+impl Succession {
+    /// Forgets a failure from before the outage, so that the next one is logged.
+    pub(super) fn begin_checks(&mut self, expects_backup: bool) {
+        self.expects_backup = expects_backup;
+        if matches!(self.finding, Finding::Unknown(_)) {
+            self.finding = Finding::Nothing;
+        }
+    }
 }
 
 /// The result of a check.
@@ -80,6 +93,9 @@ impl Core {
             if !self.is_in_service() {
                 return Err(ProposeError::OutOfService);
             }
+            if began.elapsed() >= BUCKET_WAIT_MAX && self.awaits_backup() {
+                return Err(ProposeError::AwaitsBackup);
+            }
             let more = if self.leader().is_some() { BUCKET_WAIT_MAX } else { Duration::ZERO };
             if self.is_cut_off() || began.elapsed() >= self.config.leader_wait + more {
                 return Err(ProposeError::NoLeader);
@@ -104,6 +120,11 @@ impl Core {
     pub(super) fn has_checked(&self) -> bool {
         self.config.backup.is_none()
             || self.config.time.read().mono_us < self.backup.succession.lock().checked_until_us
+    }
+
+    /// Whether only a successful check, or an operator, lets this node send again.
+    pub(super) fn awaits_backup(&self) -> bool {
+        !self.has_checked() && self.backup.succession.lock().expects_backup
     }
 
     /// A rehearsal and a replaced cluster upload nothing.
@@ -134,6 +155,16 @@ impl Core {
                      has replaced this one, so restores choose that one: stop all nodes of the \
                      cluster that is not production, and if that is the other one, delete its \
                      folder"
+                ),
+            ),
+            (_, Finding::Unknown(why)) if self.awaits_backup() => (
+                "backup_awaited",
+                format!(
+                    "this cluster sends nothing, because another may have replaced it during its \
+                     outage: {why}; mount or repair the bucket, or if you are sure that no other \
+                     cluster has taken over, delete `{}` on node {}",
+                    marker::path(self).display(),
+                    self.config.node.0
                 ),
             ),
             (_, Finding::Unknown(why)) => (

@@ -21,7 +21,7 @@ const EMPTY_SEGMENTS_MAX: usize = 100;
 /// one, or the old one's own if it has entries that the state lacks.
 ///
 /// # Errors
-/// If the bucket or the old cluster's backup cannot be read.
+/// If the bucket or the old cluster's backup cannot be read, or that backup is not there.
 pub async fn newer_backup(
     bucket: Arc<dyn Bucket>,
     data_key: &DataKey,
@@ -40,6 +40,10 @@ pub async fn newer_backup(
     let successors = others.iter().filter(|other| other.replaces(&own, None));
     if let Some(successor) = successors.max_by_key(|other| other.began(None)) {
         return Ok(Some(successor.listed(&others)));
+    }
+    // A directory that is not mounted looks like an empty bucket.
+    if last == 0 {
+        return Err(BackupError::other("it has no backup of that node's cluster"));
     }
     // A longer log of an older term ends in entries that were never committed.
     let is_newer = !own.catalog.bases.is_empty()

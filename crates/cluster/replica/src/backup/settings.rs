@@ -10,6 +10,8 @@ use bucket::Bucket;
 pub struct BackupSettings {
     /// Where the objects go.
     pub bucket: Arc<dyn Bucket>,
+    /// The URL of that bucket.
+    pub url: String,
     /// The time between two uploads of log entries.
     pub upload_every: Duration,
     /// The time between two base backups.

@@ -1,7 +1,8 @@
 //! The task with which every node checks the bucket for a cluster that has replaced its own.
 //!
-//! Promise: only a cluster that returns from an outage waits for the bucket, and only for a few
-//! seconds. Invariant: a failed check never ends what a successful one has found.
+//! Promise: only a cluster that returns from an outage waits for the bucket, and for more than a
+//! few seconds only if it has had a backup there. Invariant: a failed check never ends what a
+//! successful one has found.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,6 +20,7 @@ use types::{LogIndex, NamespaceId, Salt};
 use crate::backup::error::BackupError;
 use crate::backup::folder::Folder;
 use crate::backup::histories::History;
+use crate::backup::marker;
 use crate::backup::mode::{BUCKET_WAIT_MAX, Finding};
 use crate::backup::settings::BackupSettings;
 use crate::reads;
@@ -41,17 +43,18 @@ const FOLDERS_AT_ONCE: usize = 8;
 /// No segment of a folder with another data key can be read, so only the newest are tried.
 const SEGMENTS_TRIED_MAX: usize = 3;
 
-const MISSING: &str = "it has no backup of this cluster; unless its URL is new, check that URL, \
-                       and whether a directory is mounted";
+const MISSING: &str = "it has no backup of this cluster any more";
 
 /// Runs until it is aborted.
 pub(crate) async fn run(core: Arc<Core>, settings: BackupSettings) {
     let checks = async {
         loop {
             catch_up(&core).await;
+            let expects_backup = marker::is_set(&core, &settings);
+            core.backup.succession.lock().begin_checks(expects_backup);
             tokio::select! {
                 biased;
-                () = until_outage(&core) => {}
+                () = until_outage(&core, &settings) => {}
                 () = check_regularly(&core, &settings) => {}
             }
         }
@@ -68,8 +71,8 @@ async fn catch_up(core: &Arc<Core>) {
     }
 }
 
-/// Limits the wait for the first check, and then keeps it valid while there is a leader.
-async fn until_outage(core: &Core) {
+/// Waits for the first check, and then keeps it valid while there is a leader.
+async fn until_outage(core: &Core, settings: &BackupSettings) {
     let began = Instant::now();
     while !core.has_checked() && began.elapsed() < BUCKET_WAIT_MAX {
         sleep(POLL_SOON).await;
@@ -78,8 +81,12 @@ async fn until_outage(core: &Core) {
         if core.backup.succession.lock().finding == Finding::Nothing {
             publish(core, Finding::Unknown("the backup's bucket does not answer".into()));
         }
+        while core.awaits_backup() && marker::is_set(core, settings) {
+            sleep(POLL_EVERY).await;
+        }
         core.note_successor_check(core.config.time.read());
     }
+    core.backup.succession.lock().expects_backup = false;
     loop {
         // It is read first, so that a pause of the process cannot be counted as contact.
         let now = core.config.time.read();
@@ -101,6 +108,7 @@ async fn check_regularly(core: &Core, settings: &BackupSettings) {
         let checked = checked.unwrap_or_else(|_| Err(BackupError::other("it does not answer")));
         let pause = match checked {
             Ok(finding) => {
+                core.backup.succession.lock().expects_backup = false;
                 publish(core, finding);
                 if std::mem::take(&mut is_first) {
                     core.note_successor_check(began);
@@ -128,11 +136,15 @@ async fn check(core: &Core, settings: &BackupSettings) -> Result<Finding, Backup
     let mut folders = Folder::all(&settings.bucket, &core.config.master_key()).await?;
     let listed = folders.len();
     folders.retain(|folder| (&folder.cluster_id, folder.created_at) != (&own.id, own.created_at));
-    // A directory that is not mounted looks like an empty bucket.
-    let age = Duration::from_millis(core.now().since_ms(own.created_at));
-    let is_missing = folders.len() == listed && age > core.started.elapsed() && !core.has_checked();
+    let has_own = folders.len() < listed;
+    let mut failure = match (has_own, core.awaits_backup()) {
+        // A directory that is not mounted looks like an empty bucket.
+        (false, true) => Some(BackupError::other(MISSING)),
+        (true, false) => marker::set(core, settings).err(),
+        (false, false) | (true, true) => None,
+    };
     let reads = stream::iter(folders).map(newest_record).buffered(FOLDERS_AT_ONCE).boxed();
-    let (mut others, mut failure) = (Vec::new(), is_missing.then(|| BackupError::other(MISSING)));
+    let mut others = Vec::new();
     for read in reads.collect::<Vec<_>>().await {
         match read {
             Ok(other) => others.push(other),

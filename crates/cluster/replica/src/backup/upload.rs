@@ -10,8 +10,8 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::backup::chain::{Chain, End};
 use crate::backup::error::BackupError;
-use crate::backup::maintain;
 use crate::backup::settings::BackupSettings;
+use crate::backup::{maintain, marker};
 use crate::shared::Core;
 
 /// How soon a change of leader is noticed.
@@ -73,5 +73,6 @@ async fn round(chain: &Chain, end: &mut Option<End>) -> Result<(), BackupError> 
         Some(known) => known,
         None => chain.find_end().await?,
     };
-    chain.catch_up(end.insert(known)).await
+    chain.catch_up(end.insert(known)).await?;
+    marker::set(&chain.core, &chain.settings)
 }

@@ -306,7 +306,8 @@ impl From<GateError> for Problem {
                     .because(&error)
             }
             GateError::ReadsBusy => Self::overloaded(error.to_string()),
-            GateError::Log(ProposeError::OutOfService) | GateError::NotServing(_) => {
+            GateError::Log(ProposeError::OutOfService | ProposeError::AwaitsBackup)
+            | GateError::NotServing(_) => {
                 Self::unavailable(ErrorCode::OutOfService, error.to_string(), Effect::None)
             }
             GateError::Log(ProposeError::TooLarge) => {

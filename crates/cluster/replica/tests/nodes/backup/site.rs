@@ -52,6 +52,7 @@ impl Site {
         let (uploads, mode) = watch::channel(Uploads::Work);
         let settings = BackupSettings {
             bucket: Arc::new(Faulty { inner, mode }),
+            url,
             upload_every: Duration::from_millis(20),
             base_every: NEVER,
             retention: NEVER,
@@ -116,6 +117,13 @@ impl Site {
             Err(RestoreError::Bucket(error)) => Err(error),
             other => Ok(other.unwrap()),
         }
+    }
+
+    /// Moves the bucket's directory away, or back.
+    pub(super) fn set_mounted(&self, is_mounted: bool) {
+        let [here, away] = ["bucket", "away"].map(|name| self.home.path().join(name));
+        let (from, to) = if is_mounted { (away, here) } else { (here, away) };
+        fs::rename(from, to).unwrap();
     }
 
     /// The objects whose paths contain a text, sorted.

@@ -1,8 +1,9 @@
 //! When a cluster waits for its check for a successor, and when a backup is newer than a node.
 
-use std::time::{Duration, Instant};
+use std::fs;
+use std::time::Duration;
 
-use cluster_log::{Log as _, Status};
+use cluster_log::{Log as _, ProposeError, Status};
 use ledger::query::{self, ClusterMode};
 use replica::{Config, Replica, Restored, newer_backup};
 use tokio::net::TcpListener;
@@ -13,7 +14,18 @@ use crate::common::cluster::{Cluster, is_voter};
 use crate::common::{bootstrap, create_namespace, propose, raise_level, take_over};
 
 fn is_unsure(replica: &Replica) -> bool {
-    replica.status().warnings.iter().any(|warning| warning.code == "successor_unknown")
+    let is_doubt = |code: &str| ["successor_unknown", "backup_awaited"].contains(&code);
+    replica.status().warnings.iter().any(|warning| is_doubt(warning.code))
+}
+
+/// Asserts that a node waits for its backup, and returns the file that it advises to delete.
+async fn assert_waits(replica: &Replica) -> String {
+    assert_eq!(replica.wait_for_successor_check().await, Err(ProposeError::AwaitsBackup));
+    until("it warns", || is_unsure(replica)).await;
+    assert!(replica.may_be_replaced());
+    let warnings = replica.status().warnings;
+    let warning = warnings.iter().find(|warning| warning.code == "backup_awaited").unwrap();
+    warning.message.rsplit('`').nth(1).unwrap().to_owned()
 }
 
 /// Restores the backup as another cluster, which takes over and stops.
@@ -27,16 +39,13 @@ async fn replace(site: &Site) -> Restored {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_goes_on_without_its_bucket_and_stops_when_that_shows_a_successor() {
+async fn a_cluster_waits_for_its_bucket_and_stops_when_that_shows_a_successor() {
     let site = Site::new();
     stop(site.create(1).await).await;
     replace(&site).await;
     site.uploads.send_replace(Uploads::WorkWithoutFolders);
-    let began = Instant::now();
     let old = start(site.config(1)).await;
-    old.wait_for_successor_check().await.unwrap();
-    assert!(began.elapsed() >= Duration::from_secs(5));
-    assert!(!old.may_be_replaced() && is_unsure(&old));
+    assert_waits(&old).await;
 
     site.uploads.send_replace(Uploads::Work);
     until("it is replaced", || old.cluster_mode() == Some(ClusterMode::Replaced)).await;
@@ -47,6 +56,41 @@ async fn a_cluster_goes_on_without_its_bucket_and_stops_when_that_shows_a_succes
     let recorded = old.state().with_view(|view, _| query::cluster_mode(view)).unwrap();
     assert_eq!(recorded, Ok(Some(ClusterMode::Replaced)));
     stop(old).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cluster_that_misses_its_backup_waits_for_the_mount_or_an_operator() {
+    for is_lost in [false, true] {
+        let site = Site::new();
+        stop(site.create(1).await).await;
+        site.set_mounted(false);
+        let replica = start(site.config(1)).await;
+        let marker = assert_waits(&replica).await;
+        assert!(site.objects("/").is_empty());
+        if is_lost {
+            fs::remove_file(marker).unwrap();
+        } else {
+            site.set_mounted(true);
+        }
+        until("it goes on", || !replica.may_be_replaced() && !is_unsure(&replica)).await;
+        backed_up(&replica).await;
+        stop(replica).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cluster_goes_on_if_its_url_has_never_had_its_backup() {
+    let mut site = Site::new();
+    stop(site.create(1).await).await;
+    for uploads in [Uploads::Work, Uploads::WorkWithoutFolders] {
+        let other = Site::new();
+        other.uploads.send_replace(uploads);
+        site.settings = other.settings.clone();
+        let replica = start(site.config(1)).await;
+        until("it goes on", || !replica.may_be_replaced()).await;
+        assert_eq!(is_unsure(&replica), uploads != Uploads::Work);
+        stop(replica).await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

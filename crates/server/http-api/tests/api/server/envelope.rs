@@ -175,7 +175,7 @@ async fn a_full_disk_takes_nothing_new_and_lets_all_else_go_on() {
     let degraded = ["takes_new", "disk_has_room"];
     assert_eq!(ready.body, json!({ "status": "ok", "degraded": degraded }));
     let ready = api.get("/readyz?verbose", "").await.is(200);
-    assert_eq!(ready.body["checks"][4]["ok"], false);
+    assert_eq!(ready.body["checks"][5]["ok"], false);
     api.get(&format!("/v1/intents/{held}"), &api.agent).await.is(200);
     api.post(&format!("/v1/intents/{held}/approve"), &api.reviewer, json!({})).await.is(200);
     api.post(&format!("/v1/intents/{other}/reject"), &api.reviewer, json!({})).await.is(200);
@@ -266,7 +266,7 @@ async fn the_open_routes_answer_anybody() {
     let verbose = api.get("/readyz?verbose", "").await.is(200);
     let checks = verbose.body["checks"].as_array().unwrap();
     let required: Vec<_> = checks.iter().map(|check| check["required"] == true).collect();
-    assert_eq!(required, [true, true, true, true, false, false]);
+    assert_eq!(required, [true, true, true, true, true, false, false]);
     assert!(checks.iter().all(|check| check["ok"] == true));
 }
 
