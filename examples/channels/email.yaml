@@ -3,5 +3,4 @@ kind: email
 server: { host: smtp.acme.example, user: gate, password: "${secret:smtp_password}" }
 from: Quorum Gate <gate@acme.example>
 to: [security@acme.example]
-events: [held, expiring]
 groups: [security]

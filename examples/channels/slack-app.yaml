@@ -10,4 +10,3 @@ users:
 # Messages show the values of an intent, and therefore have Approve. The gate cannot erase these
 # copies in Slack. Without this key, messages link to the review page and have only Reject.
 show_values: true
-events: [held, escalated, in_doubt]

@@ -3,7 +3,6 @@
 # so a failure to post shows only in the workflow's run history.
 kind: json
 url: ${secret:teams_url}
-events: [held, escalated, in_doubt]
 merge: true
 body:
   type: message

@@ -11,6 +11,15 @@ use super::{json_body, key_node, request, resource_fault, secret, text_of, url};
 
 /// Keys of every kind.
 const KEYS: [&str; 4] = ["kind", "events", "resources", "groups"];
+/// Everything that needs a person: a decision, or a write that is lost or in doubt.
+const DEFAULT_EVENTS: [Notice; 6] = [
+    Notice::Held,
+    Notice::Escalated,
+    Notice::Expiring,
+    Notice::Expired,
+    Notice::Failed,
+    Notice::InDoubt,
+];
 /// The base of Slack's Web API.
 const SLACK_API: &str = "https://slack.com/api";
 /// Characters of the id of a Slack user or channel; those in use have about a dozen.
@@ -55,8 +64,8 @@ pub(super) fn read(root: &Node, report: &mut Report<'_>) -> Option<Parts> {
         ChannelKind::Email => read_email(root, &fields, report),
         ChannelKind::Json => read_json(root, &fields, report),
     });
-    let events = report.required(root, &fields, "events");
-    let events = events.and_then(|node| read_events(node, report));
+    let events = fields.get("events");
+    let events = events.map_or(Some(DEFAULT_EVENTS.into()), |node| read_events(node, report));
     let resources = fields.get("resources").and_then(|node| read_resources(node, report));
     let groups = fields.get("groups").and_then(|node| report.text_list(node));
     let shows_values = fields.get("show_values").and_then(|node| report.flag(node)) == Some(true);

@@ -1,4 +1,4 @@
-## This channel sends mail when a write waits for review.
+## This channel sends mail when a write needs a person.
 ## To use it, uncomment the lines with one #, and `secrets` in node.yaml.
 ## For a relay without TLS and login, write `tls: off`, and remove `user` and `password`.
 # kind: email
@@ -10,4 +10,3 @@
 #   password: "${secret:smtp_password}"
 # from: Quorum Gate <gate@example.com>
 # to: [alice@example.com, bob@example.com]
-# events: [held, expiring]

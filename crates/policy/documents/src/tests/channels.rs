@@ -83,7 +83,6 @@ fn a_problem_names_line_column_and_the_nearest_word() {
         ("kind: slack\nurl: https://a/\nevent: [held]\n",
          "3:1: unknown key `event` (did you mean `events`?)"),
         ("kind: slack\nevents: [held]\n", "1:1: `url` is missing"),
-        ("kind: slack\nurl: https://a/\n", "1:1: `events` is missing"),
         ("url: https://a/\nevents: [held]\n", "1:1: `kind` is missing"),
         ("kind: slack\nurl: https://a/\nsecret: ${secret:a}\nevents: [held]\n",
          "3:1: a slack channel has no `secret`: its url is the secret"),
@@ -220,4 +219,14 @@ fn approvers_are_stored_in_a_field_that_other_channels_lack() {
     };
     assert_eq!(stored("t"), "86616819024b00f66166816174");
     assert_eq!(stored("approvers"), "87616819024b00f6616680f5");
+}
+
+#[test]
+fn a_channel_without_events_reports_what_needs_a_person() {
+    for text in ["kind: slack\nurl: https://a/\n", SLACK_APP, EMAIL, JSON] {
+        let text = text.replace("events: [held]\n", "");
+        let events = channel("ops", text.as_bytes()).unwrap().events;
+        let names: Vec<_> = events.into_iter().map(Notice::name).collect();
+        assert_eq!(names, ["held", "escalated", "expiring", "expired", "failed", "in_doubt"]);
+    }
 }
