@@ -208,12 +208,11 @@ def test_output_is_stored_on_request(processes, gate):
     assert "what it printed" in json.dumps(gate.intent(gate.intents(hook.prefix)[0]["id"]))
 
 
-@pytest.mark.parametrize(("expiry", "days"), [("3d", 30), ("30d", 60)])
-def test_the_key_of_a_call_outlasts_a_month_and_any_hold(processes, gate, expiry, days):
+def test_the_key_of_a_call_lasts_30_days(processes, gate):
     with noting_requests() as (endpoint, queries):
-        hook = Hook(processes, gate, "--expires-in", expiry, env={"QGATE_ENDPOINT": endpoint})
+        hook = Hook(processes, gate, env={"QGATE_ENDPOINT": endpoint})
         denial(hook.before("Write", {"a": 1}))
-    assert queries[0]["key_lifetime"] == [f"{days * 86_400}s"]
+    assert queries[0]["key_lifetime"] == [f"{30 * 86_400}s"]
 
 
 def test_a_managed_hook_is_asked_again_when_the_input_changes(processes, gate):

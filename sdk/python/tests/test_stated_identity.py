@@ -64,15 +64,13 @@ def test_the_gate_gets_the_lifetime(real, write, stated, sent):
     assert len(proxy.sent(f"key_lifetime={sent}")) == 1
 
 
-def test_a_key_outlasts_a_long_hold_and_a_random_key_asks_for_nothing(real):
+def test_a_random_key_asks_for_no_lifetime(real):
     with Server(lambda seen: seen.forward(real)) as proxy:
         client = qg.Gate(proxy.url, real.keys["agent"])
         client.run(qg.Call("allow.r", {}), len)
         client.submit("allow.r", {})
         client.batch([{"resource": "allow.r", "payload": {}}])
-        assert proxy.sent("key_lifetime") == []
-        client.run(qg.Call("allow.r", {"n": 1}, key="k", expires_in="30d"), len)
-    assert len(proxy.sent("key_lifetime=60d")) == 1
+    assert proxy.sent("key_lifetime") == []
 
 
 def test_a_lifetime_needs_a_key_and_has_a_limit(gate):

@@ -84,7 +84,7 @@ test("keyLifetime is sent with a key, and refused without one", async (t) => {
   await assert.rejects(tooLong, { name: "Refused", status: 400 });
 });
 
-test("a key that is not random lasts for 30 days, or for twice a longer hold", async (t) => {
+test("a key that is not random lasts for 30 days", async (t) => {
   const proxy = await serve(t, (seen) => forward(dev, seen));
   const gate = (await newAgent(dev)).client({ endpoint: proxy.url });
   const line = { resource: ALLOW.resource, payload: {} };
@@ -92,8 +92,7 @@ test("a key that is not random lasts for 30 days, or for twice a longer hold", a
   for (const [call, expected] of [
     [() => run({}), null],
     [() => run({ key: "a" }), "30d"],
-    [() => run({ key: "b", expiresIn: "30d" }), "60d"],
-    [() => run({ key: "c", expiresIn: "20 days 1h" }), "41d"],
+    [() => run({ key: "b", expiresIn: "30d" }), "30d"],
     [() => run({ key: "d", expiresIn: "30d", keyLifetime: "24h" }), "24h"],
     [() => gate.submit(line.resource, {}), null],
     [() => gate.submit(line.resource, {}, { key: "e" }), "30d"],

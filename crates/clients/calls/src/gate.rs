@@ -13,7 +13,7 @@ use traces::{TRACEPARENT, TraceContext};
 use crate::changes::Cursor;
 use crate::intent::{self, Intent, Phase};
 use crate::json::Object;
-use crate::limits::{GATE_WRITE_WAIT, key_lifetime};
+use crate::limits::{GATE_WRITE_WAIT, KEY_LIFETIME};
 use crate::names::{resource_of, tool_of};
 use crate::nonces::Nonces;
 use crate::order::{self, Keep, Order};
@@ -122,7 +122,7 @@ impl Gate {
         if let Some(context) = call.context {
             body = body.with("context", context);
         }
-        let lifetime = call.key.as_ref().map(|_| seconds(key_lifetime(self.expires_in)));
+        let lifetime = call.key.as_ref().map(|_| seconds(KEY_LIFETIME));
         let mut request = Request::post(&["v1", "intents"], &Value::Null)
             .json_text(body.to_string())
             .idempotency_key(call.key.clone().unwrap_or_else(client::fresh_key))

@@ -18,9 +18,3 @@ pub const GATE_WRITE_WAIT: Duration = Duration::from_secs(2);
 pub const ORDER_LIFE: Duration = Duration::from_secs(15 * 60);
 /// How long a key lasts after its intent has ended, unless it is random for one request.
 pub const KEY_LIFETIME: Duration = Duration::from_secs(30 * 24 * 60 * 60);
-
-/// The lifetime of such a key if holds last for `expires_in`. It must outlast a later hold of its
-/// run, and the time until the program is started again.
-pub fn key_lifetime(expires_in: Duration) -> Duration {
-    KEY_LIFETIME.max(expires_in * 2)
-}

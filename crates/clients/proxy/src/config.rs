@@ -169,7 +169,7 @@ impl Config {
         let expires_in = duration("expires_in", file.expires_in, 3 * 86_400, 1..=30 * 86_400)?;
         let (mut services, mut hosts) = (Vec::new(), Vec::new());
         for (name, entry) in file.services {
-            let service = Service::new(&name, entry, &base, expires_in)
+            let service = Service::new(&name, entry, &base)
                 .map_err(|why| format!("services.{name}: {why}"))?;
             if let Some(alias) = service.aliases.iter().find(|alias| hosts.contains(*alias)) {
                 return Err(format!(

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use calls::Effect;
-use calls::limits::key_lifetime;
+use calls::limits::KEY_LIFETIME;
 use hyper::header::HeaderName;
 use payloads::http::Format;
 use serde::Deserialize;
@@ -111,16 +111,11 @@ impl Service {
     /// The invalid key, and why.
     pub fn from_yaml(name: &str, yaml: &str) -> Result<Self, String> {
         let entry = serde_yaml::from_str(yaml).map_err(|error| error.to_string())?;
-        Self::new(name, entry, Path::new(""), Duration::ZERO)
+        Self::new(name, entry, Path::new(""))
     }
 
-    /// A file in `use` is relative to `directory`. Holds last for `expires_in`.
-    pub(crate) fn new(
-        name: &str,
-        own: ServiceEntry,
-        directory: &Path,
-        expires_in: Duration,
-    ) -> Result<Self, String> {
+    /// A file in `use` is relative to `directory`.
+    pub(crate) fn new(name: &str, own: ServiceEntry, directory: &Path) -> Result<Self, String> {
         let base = own.r#use.as_ref().map(|file| used(file, directory)).transpose()?;
         let base = base.unwrap_or_default();
         let (origin, host) = own
@@ -154,7 +149,7 @@ impl Service {
             key_lifetime: duration(
                 "key_lifetime",
                 own.key_lifetime.or(base.key_lifetime),
-                key_lifetime(expires_in).as_secs(),
+                KEY_LIFETIME.as_secs(),
                 1..=KEY_LIFETIME_MAX.as_secs(),
             )?,
             honours_keys_for: duration(

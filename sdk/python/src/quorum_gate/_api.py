@@ -27,7 +27,7 @@ from ._http import Malformed
 from ._json import dump, encode
 from ._recent import Recent
 from ._runs import current_run, run_headers
-from ._settings import Settings, check_key_lifetime, check_seconds, default_key_lifetime
+from ._settings import KEY_LIFETIME, Settings, check_key_lifetime, check_seconds
 from ._transport import (
     Request,
     Response,
@@ -107,7 +107,7 @@ class Api:
         sent_key = random_key() if key is None else header_key(key)
         check_key_lifetime(key_lifetime, has_key=key is not None)
         if key is not None:
-            key_lifetime = key_lifetime or default_key_lifetime(expires_in)
+            key_lifetime = key_lifetime or KEY_LIFETIME
         query, headers = {"key_lifetime": key_lifetime}, run_headers(current_run())
         return (await self.send_submit(body, sent_key, headers, query))[0]
 
@@ -151,7 +151,7 @@ class Api:
         if not intents:
             return []
         if any("request_key" in item for item in intents):
-            key_lifetime = key_lifetime or default_key_lifetime()
+            key_lifetime = key_lifetime or KEY_LIFETIME
         lines = [dump({"request_key": random_key()} | encode(item, "intent")) for item in intents]
 
         def read(response: Response) -> list[Intent | GateError]:

@@ -20,7 +20,8 @@ _ELECTION_TIMEOUT_SECONDS = 45
 KEY_SECONDS = 86_400
 """How long a key lasts at the gate after its call has ended, unless the call asks for longer."""
 KEY_SECONDS_MAX = 90 * KEY_SECONDS
-_KEY_DAYS = 30
+KEY_LIFETIME = "30d"
+"""What a call asks for if a later process can repeat its key."""
 _SECONDS = {
     "ms|milliseconds?": 0.001,
     "s|secs?|seconds?": 1,
@@ -119,12 +120,6 @@ def check_key_lifetime(lifetime: str | None, has_key: bool = True) -> None:
         raise Misconfigured('key_lifetime must be a duration such as "30d"')
     if lifetime is not None and not has_key:
         raise Misconfigured("key_lifetime says how long a key lasts, but the call has no key=")
-
-
-def default_key_lifetime(expires_in: str = "") -> str:
-    """For a key that a later process can repeat. It outlasts a hold that follows its call."""
-    seconds = min(2 * (seconds_in(str(expires_in)) or 0), KEY_SECONDS_MAX)
-    return f"{max(_KEY_DAYS, math.ceil(seconds / KEY_SECONDS))}d"
 
 
 def seconds_in(duration: str) -> float | None:

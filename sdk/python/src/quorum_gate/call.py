@@ -13,7 +13,7 @@ from typing import Any, Literal
 from ._context import Context, check_context, merge
 from ._failures import NONE_DECLARED, ErrorTypes, Failures, ResultTest
 from ._origin import Origin, changed
-from ._settings import check_key_lifetime, check_seconds, default_key_lifetime, seconds_in
+from ._settings import KEY_LIFETIME, check_key_lifetime, check_seconds, seconds_in
 from ._transport import header_key
 from ._values.fields import Path, generated_paths
 from .errors import Misconfigured
@@ -39,7 +39,7 @@ class Call:
         key: names the call across retries and restarts, within all of the above and the agent.
             A repeat gets the first one's outcome. Any text.
         key_lifetime: how long the key lasts after the call has ended, from `24h` to `90d`.
-            Default: `30d`, or twice `expires_in` if that is longer.
+            Default: `30d`.
         hold: what a held call does. `wait` for the decision; `raise` `Held`; or `tell`, which
             returns the `for_model` text of `Held`, and of every other `GateError`.
             `wait_or_tell` waits like `wait`, and returns errors as text like `tell`.
@@ -129,10 +129,9 @@ class Call:
     @property
     def asked_key_lifetime(self) -> str:
         """A program can shorten only a key of its own, since a resume depends on the others."""
-        default = default_key_lifetime(self.expires_in)
-        stated = self.key_lifetime or default
-        is_shorter = (seconds_in(stated) or 0) < (seconds_in(default) or 0)
-        return default if is_shorter and not self.has_own_key else stated
+        stated = self.key_lifetime or KEY_LIFETIME
+        is_shorter = (seconds_in(stated) or 0) < (seconds_in(KEY_LIFETIME) or 0)
+        return KEY_LIFETIME if is_shorter and not self.has_own_key else stated
 
     @property
     def idempotency_key(self) -> str | None:

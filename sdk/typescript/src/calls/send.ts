@@ -1,6 +1,6 @@
 // Sends a call with the headers by which the gate recognises its repeats.
 
-import { lifetimeFor } from "../client/bodies.js";
+import { KEY_LIFETIME } from "../client/bodies.js";
 import type { Client } from "../client/client.js";
 import { randomKey, type Request } from "../client/transport.js";
 import { digest } from "../json.js";
@@ -30,7 +30,7 @@ export function send(
   return client.sendSubmit(body, {
     ...options,
     key: key === undefined ? randomKey() : key + suffix,
-    query: { ...options.query, key_lifetime: key && (call.keyLifetime ?? lifetimeFor([body])) },
+    query: { ...options.query, key_lifetime: key && (call.keyLifetime ?? KEY_LIFETIME) },
     headers: {
       ...options.headers,
       ...runHeaders(call.run),

@@ -6,9 +6,8 @@ import { encode } from "../json.js";
 import type { OptionNames } from "../options.js";
 import type { SubmitRequest } from "../wire/index.js";
 
-const KEY_DAYS = 30;
-const KEY_DAYS_MAX = 90;
-const UNITS_PER_DAY = { w: 1 / 7, d: 1, h: 24, m: 1_440, s: 86_400, ms: 86_400_000 };
+/** The default lifetime of a key that is not random. */
+export const KEY_LIFETIME = "30d";
 
 /** The filters of `GET /v1/intents`, which must all match. */
 export type IntentFilters = Partial<
@@ -76,16 +75,6 @@ export function checkKeyLifetime({
   if (key === undefined) {
     throw new Misconfigured("keyLifetime says how long a key lasts: set a key");
   }
-}
-
-/** The default lifetime of a key that is not random. It outlasts a later, equal hold. */
-export function lifetimeFor(bodies: readonly SubmitRequest[]): string {
-  const holds = bodies.map(({ expires_in }) => {
-    const parts = [...`${expires_in}`.toLowerCase().matchAll(/([\d.]+) *(ms|[wdhms])/g)];
-    const days = parts.map(([, count, unit]) => Number(count) / UNITS_PER_DAY[unit as "d"]);
-    return days.reduce((sum, part) => sum + part, 0) || 0;
-  });
-  return `${Math.min(Math.max(KEY_DAYS, Math.ceil(2 * Math.max(...holds))), KEY_DAYS_MAX)}d`;
 }
 
 /** A JSON copy, which later changes to the caller's objects do not affect. */

@@ -33,7 +33,7 @@ import {
   intentBody,
   type IntentFilters,
   type IntentOptions,
-  lifetimeFor,
+  KEY_LIFETIME,
 } from "./bodies.js";
 import {
   Intent,
@@ -84,7 +84,7 @@ export class Client {
     checkKeyLifetime(options);
     const body = { ...intentBody(resource, payload, options), join: join || undefined };
     const request = { key: key === undefined ? randomKey() : headerKey(key), signal };
-    const query = key === undefined ? {} : { key_lifetime: keyLifetime ?? lifetimeFor([body]) };
+    const query = key === undefined ? {} : { key_lifetime: keyLifetime ?? KEY_LIFETIME };
     return (await this.sendSubmit(body, { ...request, query, headers: runHeaders() })).intent;
   }
 
@@ -106,7 +106,7 @@ export class Client {
     const headers = { "content-type": "application/x-ndjson", ...runHeaders() };
     const request = { method: "POST", path: "/v1/intents/batch", headers, signal, mayLookUp: true };
     const hasKeys = intents.some(({ request_key }) => request_key);
-    const query = hasKeys ? { key_lifetime: keyLifetime ?? lifetimeFor(intents) } : {};
+    const query = hasKeys ? { key_lifetime: keyLifetime ?? KEY_LIFETIME } : {};
     const items = await this.transport.send(
       { ...request, query, body: `${lines.join("\n")}\n` },
       ({ text, endpoint }) => {

@@ -19,8 +19,7 @@ use crate::intent::held_back::{exit_of_allowed, unless_undone};
 use crate::intent::previewed::{self, Undecided};
 use crate::intent::view::{OWNER_MAY_CONFIRM, equal, rejected_before, waiting_for};
 
-/// How long a key that the caller chose lasts after its intent has ended: as long as the longest
-/// hold of another intent of the same job.
+/// How long a key that the caller chose lasts after its intent has ended.
 const KEY_LIFETIME: &str = "30d";
 
 const SUBMITTED: &[Column<api::SubmitAnswer>] = &[

@@ -15,7 +15,7 @@ use payloads::{AgentView, Inputs, Payload, Subject};
 use policy::Facts;
 use serde_json::Value;
 use types::codec::encode;
-use types::limits::{INLINE_BYTES_MAX, LOG_COMMAND_BYTES_MAX, RECORDS_MAX};
+use types::limits::{EXPIRES_IN_MS_MAX, INLINE_BYTES_MAX, LOG_COMMAND_BYTES_MAX, RECORDS_MAX};
 use types::{Digest, IntentId, LogTime, LookupAnswer, LookupRequest, Proposal, TraceContext};
 
 use crate::errors::GateError;
@@ -67,6 +67,7 @@ impl Candidate {
         trace: Option<TraceContext>,
         now: LogTime,
     ) -> Self {
+        extend_keys(&mut request);
         let bytes = request.describe_payload();
         let SubmitRequest { proposal, payload, metadata, request_key, .. } = request;
         let SubmitRequest { context, run, body_as_sent, body_bytes, .. } = request;
@@ -317,6 +318,18 @@ impl Candidate {
         match &mut self.envelope.command {
             Command::Submit(submit) => submit,
             _ => unreachable!("a candidate is made with a submit"),
+        }
+    }
+}
+
+/// Lets a key outlast a later, equally long hold of its run, and the time until the run resumes.
+/// A lifetime below the longest hold is the caller's own choice, and stays.
+fn extend_keys(request: &mut SubmitRequest) {
+    let needed_ms = 2 * request.proposal.expires_in_ms;
+    let window_ms = request.repeats.as_mut().map(|repeats| &mut repeats.window_ms);
+    for lifetime_ms in request.identity.key_lifetime_ms.iter_mut().chain(window_ms) {
+        if *lifetime_ms >= EXPIRES_IN_MS_MAX {
+            *lifetime_ms = needed_ms.max(*lifetime_ms);
         }
     }
 }

@@ -96,6 +96,24 @@ async fn a_key_lasts_as_long_as_its_submit_says() {
 }
 
 #[tokio::test]
+async fn a_key_of_30_days_outlasts_a_later_hold_as_long_as_its_own() {
+    for (query, days) in [("key_lifetime=30d", 60), ("repeat_window=30d", 60), ("", 1)] {
+        let api = open().await;
+        let path = format!("/v1/intents?{query}");
+        let body = with(basic(5), "expires_in", json!("30d"));
+        let send = async || api.post_once(&path, &api.agent, "k", &body).await;
+        let id = send().await.is(200).text("intent_id").to_owned();
+        carry_out(&api, &id, json!({ "status": "succeeded" })).await;
+        for (span_ms, is_new) in [(days * DAY_MS - 60_000, false), (2 * DAY_MS, true)] {
+            pass_ms(&api, span_ms).await;
+            let again = send().await;
+            let is_created = again.status == 200 && again.text("intent_id") != id;
+            assert_eq!(is_created, is_new, "{query}: {}", again.body);
+        }
+    }
+}
+
+#[tokio::test]
 async fn a_key_that_joins_lasts_as_long_as_it_says_after_the_intent() {
     let api = open().await;
     let body = with(basic(5), "join", json!(true));
