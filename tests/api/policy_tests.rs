@@ -90,7 +90,7 @@ fn steps_pass_fail_or_are_refused_with_their_place() {
         (&["R(150), repeat: 2, expect: allow", "report: partial", "R(1), expect: hold"], 0, "ok"),
         (&["R(1), expect: allow", "report: in_doubt, expect: in_doubt",
            "report: succeeded"], 0, "ok"),
-        (&["R(201), expect: hold", "at: +59m, expect: hold", "at: +1m, expect: expired"], 0, "ok"),
+        (&["R(201), expect: hold", "at: +71h, expect: hold", "at: +1h, expect: expired"], 0, "ok"),
         (&["R(201), expect: hold", "reject: alice, expect: rejected"], 0, "ok"),
         (&["R(201), expect: hold", "approve: alice, expect: allow",
            "lookups: { order: { '*': { $error: down } } }, report: succeeded, expect: hold"],

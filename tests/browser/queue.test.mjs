@@ -146,7 +146,7 @@ test("a mixed queue", async (t) => {
     await startCrm(t, gate);
     const importer = await gate.register("importer");
     await gate.previewed(await gate.submit({ ...incident("bulk-overwrite.json"), expiresIn: "10m" }));
-    await gate.submitAll(ofKind("crm.deals", 150), importer.key);
+    await gate.submitAll(ofKind("crm.deals", 150, { expiresIn: "1h" }), importer.key);
     const [refund] = await gate.submitAll(ofKind("billing.refunds", 1, { expiresIn: "2h" }));
     await gate.ask("POST", `/v1/intents/${refund}/approve`, {}, { key: gate.keys.reviewer });
     await gate.submit({ ...incident("broken-template.json"), expiresIn: "3h" });

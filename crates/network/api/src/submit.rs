@@ -66,7 +66,7 @@ pub struct IntentFields {
     /// registered with `verifies_users` may send `true`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub on_behalf_of_verified: Option<bool>,
-    /// How long the intent may wait before it expires, such as `30m`. The default is one hour.
+    /// How long the intent may wait before it expires, such as `30m`. The default is three days.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expires_in: Option<String>,
     /// Additional data that is stored with the intent.

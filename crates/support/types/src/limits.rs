@@ -81,8 +81,8 @@ pub const PAGE_LOOKS_MAX: usize = 4_000;
 pub const PAGE_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// How long an intent may wait, in milliseconds: 30 days.
 pub const EXPIRES_IN_MS_MAX: u64 = 30 * 24 * 60 * 60 * 1_000;
-/// Default time for which an intent waits: one hour.
-pub const EXPIRES_IN_MS_DEFAULT: u64 = 60 * 60 * 1_000;
+/// Default time for which an intent waits: three days, which span a weekend.
+pub const EXPIRES_IN_MS_DEFAULT: u64 = 3 * 24 * 60 * 60 * 1_000;
 /// The longest long poll, in milliseconds.
 pub const WAIT_MS_MAX: u64 = 60_000;
 /// Requests in flight per API key.

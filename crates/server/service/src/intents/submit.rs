@@ -34,7 +34,7 @@ use crate::request::body::{JsonBody, LateJson};
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, check_name};
 use crate::request::money::micros;
-use crate::request::spans::expires_in_ms;
+use crate::request::spans::{HOUR_MS, expires_in_ms};
 use crate::request::submit_keys::{
     CONTEXT, INTENTS_ROUTE, KeySettings, PROPOSE_ROUTE, RUN, SubmitKeys, read_lifetime_ms,
 };
@@ -226,7 +226,7 @@ async fn with_extras(
 pub(crate) fn warning(body: &Value) -> Option<api::FieldWarning> {
     let sent = |field: Field<_>| Some((field, field.value_in(body)?.as_str()?));
     let (field, text) = sent(EXPIRES_IN).or_else(|| sent(field!(IntentFields, expires_in)))?;
-    let message = expires_in_ms(text)?.1?;
+    let message = expires_in_ms(text, EXPIRES_IN_MS_DEFAULT)?.1?;
     Some(api::FieldWarning { field: field.path(), message: message.into() })
 }
 
@@ -274,6 +274,7 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
             .unwrap_or(Payload::Absent);
     let joins = fields.flag(field!(IntentFields, join))?;
     let (on_behalf_of, on_behalf_of_verified) = read_user(&mut fields)?;
+    let is_zehrava_form = target.peer_spelling && policy.is_some();
     let proposal = Proposal {
         destination: target.destination,
         action: target.action,
@@ -288,7 +289,7 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
         idempotency_key: fields.words(field!(IntentFields, idempotency_key))?,
         on_behalf_of,
         on_behalf_of_verified,
-        expires_in_ms: read_expires_in(&mut fields)?,
+        expires_in_ms: read_expires_in(&mut fields, is_zehrava_form)?,
         metadata: None,
         profile: fields.words(field!(IntentFields, profile))?,
         peer_spelling: target.peer_spelling,
@@ -403,13 +404,15 @@ fn read_value(fields: &mut Fields) -> Result<Option<u64>, Problem> {
     }
 }
 
-fn read_expires_in(fields: &mut Fields) -> Result<u64, Problem> {
+/// Programs that were written for Zehrava's gate expect its default.
+fn read_expires_in(fields: &mut Fields, is_zehrava_form: bool) -> Result<u64, Problem> {
+    let default_ms = if is_zehrava_form { HOUR_MS } else { EXPIRES_IN_MS_DEFAULT };
     match fields.string(EXPIRES_IN)? {
-        None => Ok(EXPIRES_IN_MS_DEFAULT),
+        None => Ok(default_ms),
         Some(text) => {
             let problem =
                 || Problem::field(fields.path(EXPIRES_IN), "an intent waits at most 30 days");
-            expires_in_ms(&text).map(|(ms, _)| ms).ok_or_else(problem)
+            expires_in_ms(&text, default_ms).map(|(ms, _)| ms).ok_or_else(problem)
         }
     }
 }

@@ -1,18 +1,17 @@
 //! Durations in requests, with the limits of each field.
 
 use types::limits::{
-    EXPIRES_IN_MS_DEFAULT, EXPIRES_IN_MS_MAX, LEASE_MS_MIN, NAMESPACE_LIFETIME_MS_MAX, ORDER_MS,
-    WAIT_MS_MAX,
+    EXPIRES_IN_MS_MAX, LEASE_MS_MIN, NAMESPACE_LIFETIME_MS_MAX, ORDER_MS, WAIT_MS_MAX,
 };
 use yaml_reader::duration::{parse_ms, parse_ms_or_count};
 
 const SECOND_MS: u64 = 1_000;
-const HOUR_MS: u64 = 3_600 * SECOND_MS;
+pub(crate) const HOUR_MS: u64 = 3_600 * SECOND_MS;
 
 /// `expiresIn`, with a warning if another time is used than was asked for. Bare digits are hours.
 /// `None` for digits with `s`, `m`, `h` or `d` beyond the limit. Clients rely on every other text
 /// being accepted.
-pub(crate) fn expires_in_ms(text: &str) -> Option<(u64, Option<&'static str>)> {
+pub(crate) fn expires_in_ms(text: &str, default_ms: u64) -> Option<(u64, Option<&'static str>)> {
     let unit = text.trim_start_matches(|sign: char| sign.is_ascii_digit());
     let is_short_form = unit.len() < text.len() && matches!(unit, "" | "s" | "m" | "h" | "d");
     match parse_ms_or_count(text, HOUR_MS) {
@@ -20,8 +19,8 @@ pub(crate) fn expires_in_ms(text: &str) -> Option<(u64, Option<&'static str>)> {
         _ if is_short_form => None,
         Some(_) => Some((EXPIRES_IN_MS_MAX, Some("longer than the limit, so 30 days are used"))),
         None => {
-            let warning = "not a duration such as 30m, 7 days or PT48H, so one hour is used";
-            Some((EXPIRES_IN_MS_DEFAULT, Some(warning)))
+            let warning = "not a duration such as 30m, 7 days or PT48H, so the default is used";
+            Some((default_ms, Some(warning)))
         }
     }
 }
@@ -63,12 +62,11 @@ mod tests {
             ("1w", Some(7 * DAY_MS)),
         ];
         for (text, expected) in cases {
-            assert_eq!(expires_in_ms(text), expected.map(|ms| (ms, None)), "{text:?}");
+            assert_eq!(expires_in_ms(text, DAY_MS), expected.map(|ms| (ms, None)), "{text:?}");
         }
-        for (text, used) in
-            [("soon", HOUR_MS), ("", HOUR_MS), ("-5m", HOUR_MS), ("5w", 30 * DAY_MS)]
-        {
-            assert!(matches!(expires_in_ms(text), Some((ms, Some(_))) if ms == used), "{text:?}");
+        for (text, used) in [("soon", DAY_MS), ("", DAY_MS), ("-5m", DAY_MS), ("5w", 30 * DAY_MS)] {
+            let read = expires_in_ms(text, DAY_MS);
+            assert!(matches!(read, Some((ms, Some(_))) if ms == used), "{text:?}");
         }
     }
 

@@ -164,7 +164,7 @@ class Ledger:
             "execution_id": None,
             "effect": None,
         } | ({"run": request.run} if request.run else {})
-        intent = _Intent(view, submitted, self._now() + _seconds(body.get("expiresIn", "1h")))
+        intent = _Intent(view, submitted, self._now() + _seconds(body.get("expiresIn", "3d")))
         self._intents[view["intentId"]] = intent
         _set_payload(intent, body.get("payload"))
         return self._move(intent, _PHASES[judged["outcome"]])

@@ -7,7 +7,7 @@ use super::{Check, Intent, Model};
 use crate::scenario::*;
 
 /// A rollback has the default expiry.
-const ROLLBACK_EXPIRY: Seconds = 3_600;
+const ROLLBACK_EXPIRY: Seconds = 3 * 24 * 3_600;
 
 impl Model {
     pub(super) fn submitted(

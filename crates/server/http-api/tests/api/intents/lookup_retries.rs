@@ -236,7 +236,7 @@ async fn the_retries_end_with_the_intent() {
         assert_eq!(execute(&api, id).await, "lookup_unavailable");
     }
     api.post(&format!("/v1/intents/{}/cancel", ids[0]), &api.agent, json!({})).await.is(200);
-    api.log.advance_ms(3_600_000);
+    api.log.advance_ms(types::limits::EXPIRES_IN_MS_DEFAULT);
     assert_eq!(execute(&api, &ids[1]).await, "Intent expired");
     shop.reads.store(0, Ordering::SeqCst);
     lead_for_a_minute(&api).await;

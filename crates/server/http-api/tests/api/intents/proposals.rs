@@ -186,7 +186,27 @@ async fn aliases_belong_to_the_newer_spelling() {
     }
 }
 
-/// A count must not be silently ignored under one of its names.
+#[tokio::test]
+async fn a_hold_lasts_three_days_except_in_the_form_of_zehrava() {
+    let all = "gates: [{name: all, resource: '*', policies: [{require_approval: always}]}]";
+    let api = TestApi::policed(&[("basic", BASIC), ("all", all)]).await;
+    let cases = [
+        (json!({ "resource": "crm.import" }), 72),
+        (json!({ "resource": "crm.import", "policy": "basic" }), 72),
+        (json!({ "resource": "crm.import", "expires_in": "soon" }), 72),
+        (json!({ "destination": "crm.import" }), 72),
+        (json!({ "destination": "crm.import", "policy": "basic" }), 1),
+    ];
+    for (body, hours) in cases {
+        let path = format!("/v1/intents/{}", api.submit(body.clone()).await);
+        for (span_ms, phase) in [(hours * 3_600_000 - 60_000, "held"), (60_000, "expired")] {
+            api.log.advance_ms(span_ms);
+            api.tick().await;
+            assert_eq!(api.get(&path, &api.agent).await.text("phase"), phase, "{body}");
+        }
+    }
+}
+
 #[tokio::test]
 async fn an_expiry_that_is_not_used_as_sent_gets_a_warning() {
     let api = TestApi::policed(&[("basic", BASIC)]).await;
