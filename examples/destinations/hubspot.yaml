@@ -1,6 +1,5 @@
 # Contacts of HubSpot, read and written in batches. README.md says what to set up.
 kind: rest
-if_unreachable: wait
 parallel_writes: true
 headers: { Authorization: "Bearer ${secret:hubspot}" }
 read:

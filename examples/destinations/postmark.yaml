@@ -1,6 +1,5 @@
 # Mails by Postmark, up to 500 in one request. README.md says what to set up.
 kind: http
-if_unreachable: wait
 request:
   method: POST
   url: https://api.postmarkapp.com/email/batch

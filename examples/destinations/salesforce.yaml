@@ -1,6 +1,5 @@
 # Contacts of Salesforce, read and written as sObject Collections. README.md says what to set up.
 kind: rest
-if_unreachable: wait
 # Remove this if records are refused with UNABLE_TO_LOCK_ROW, as contacts of one account can be.
 parallel_writes: true
 headers: { Authorization: "Bearer ${secret:salesforce}" }

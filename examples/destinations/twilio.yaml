@@ -1,6 +1,5 @@
 # Phone calls by Twilio. README.md says what to set up.
 kind: http
-if_unreachable: wait
 request:
   method: POST
   url: https://api.twilio.com/2010-04-01/Accounts/AC00000000000000000000000000000000/Calls.json

@@ -31,7 +31,7 @@ const MARKUP = "<img src=x onerror=alert(1)>";
 async function startShop(t, gate) {
     const orders = new Map([["A-1", { total: 900, status: "delivered", note: MARKUP, card: { number: "1111" } }]]);
     const server = http.createServer(({ url }, response) => {
-        const id = url.split("/").at(-1), status = id === "broken" ? 500 : orders.has(id) ? 200 : 404;
+        const id = url.split("/").at(-1), status = id === "broken" ? 403 : orders.has(id) ? 200 : 404;
         response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(orders.get(id) ?? {}));
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
@@ -89,7 +89,7 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         await visit(page, await refund("bob", 5, "A-404"));
         await reads(part(page, "What the gate looked up"), "order for A-404 at shop-orders not found");
         await visit(page, await refund("bob", 5, "broken"));
-        await reads(part(page, "What the gate looked up"), /order for broken at shop-orders failed .*500/);
+        await reads(part(page, "What the gate looked up"), /order for broken at shop-orders failed .*403/);
         await reads(page, /Nobody can approve this .* The rule says: Refund at most the order's total/);
         await shoot(page, "rules-unchecked");
         assert.doesNotMatch(await textOf(page), /The agent’s (reason|context)/);

@@ -23,8 +23,8 @@ use crate::support::postgres::Postgres;
 
 const PASSWORD: &str = "the-password";
 const ITEMS: [&str; 3] = ["1", "2", "3"];
-const WAITS: &str = "if_unreachable: wait";
-const RESUMES: &str = "if_unreachable: wait\nprecondition: etag";
+const FAILS: &str = "if_unreachable: fail";
+const RESUMES: &str = "precondition: etag";
 
 /// An intent's last phase, and how often the target got each of its three items.
 const DONE: &str = "succeeded 111";
@@ -44,11 +44,11 @@ const MATRIX: [(Kind, &str, Need, [&str; 5]); 13] = [
     (Kind::Rest,      RESUMES, Need::Login,  [DONE; 5]),
     (Kind::Rest,      "",      Need::Secret, [DONE; 5]),
     (Kind::Rest,      RESUMES, Need::Lookup, [DONE; 5]),
-    // The default is `if_unreachable: fail`, and "at most once" leaves the rest of a list.
-    (Kind::Rest,      "",      Need::Server, [DONE, DONE, NONE, NONE, "in_doubt 100"]),
-    (Kind::Rest,      "",      Need::Login,  [DONE, NONE, NONE, NONE, PART]),
-    (Kind::Mail,      "",      Need::Server, [DONE, NONE, NONE, NONE, PART]),
-    (Kind::Mail,      WAITS,   Need::Server, [DONE, DONE, DONE, DONE, PART]),
+    // "At most once" leaves the rest of a list.
+    (Kind::Rest,      FAILS,   Need::Server, [DONE, DONE, NONE, NONE, "in_doubt 100"]),
+    (Kind::Rest,      FAILS,   Need::Login,  [DONE, NONE, NONE, NONE, PART]),
+    (Kind::Mail,      FAILS,   Need::Server, [DONE, NONE, NONE, NONE, PART]),
+    (Kind::Mail,      "",      Need::Server, [DONE, DONE, DONE, DONE, PART]),
 ];
 
 const STAGES: [Stage; 5] =
@@ -152,9 +152,7 @@ fn gates<'a>(cases: impl Iterator<Item = &'a Case>) -> String {
     for Case { name, need, .. } in cases {
         let mut rule = json!({ "require_approval": "always" });
         if *need == Need::Lookup {
-            lookups += &format!(
-                "  {name}: {{destination: {name}-staff, path: /contacts/eve, retry_for: 1h}}\n"
-            );
+            lookups += &format!("  {name}: {{destination: {name}-staff, path: /contacts/eve}}\n");
             rule = json!({ "require_approval_when": format!("lookup.{name}.is_new") });
         }
         let policies = [rule, json!({ "require_approvals": 2 })];
@@ -228,6 +226,11 @@ impl Case {
     }
 
     async fn run(mut self, stage: Stage) -> String {
+        // Nobody can approve an intent while its look-up is retried.
+        let stage = match (stage, self.need) {
+            (Stage::Submit, Need::Lookup) => Stage::Preview,
+            _ => stage,
+        };
         if matches!(stage, Stage::Preview | Stage::Submit) {
             self.set_available(false).await;
         }

@@ -204,7 +204,7 @@ async fn a_target_that_is_not_there_is_tried_again_and_then_given_up_without_eff
         let socket = TcpSocket::new_v4().unwrap();
         socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let url = format!("http://{}/calls", socket.local_addr().unwrap());
-        (name, socket, format!("kind: http\nrequest: {{url: \"{url}\"}}\n"))
+        (name, socket, format!("kind: http\nrequest: {{url: \"{url}\"}}\nif_unreachable: fail\n"))
     };
     let (never, closed, document) = socket("phone.never");
     node.put("destinations", never, &document).await;

@@ -69,7 +69,9 @@ async fn sends_with_tokens(provider: Provider, refusal: &str) {
         "from: {USER}\nserver: {{host: 127.0.0.1, port: {port}, tls: implicit, user: {USER}, \
          password: '${{secret:mail}}'}}\n"
     );
-    let destination = format!("kind: smtp\n{common}to: ann@crm.example\nsubject: Hi\ntext: Hi\n");
+    let destination = format!(
+        "kind: smtp\n{common}to: ann@crm.example\nsubject: Hi\ntext: Hi\nif_unreachable: fail\n"
+    );
     node.put("destinations", "phone.mail", &destination).await;
     let channel = format!("kind: email\n{common}to: [rita@shop.example]\nevents: [held]\n");
     node.put("channels", "reviewers", &channel).await;

@@ -52,14 +52,14 @@ async fn a_backlog_survives_a_restart_and_its_hanging_calls_delay_no_other_desti
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_write_waits_for_an_unreachable_target_only_if_its_destination_says_so() {
+async fn a_write_waits_for_an_unreachable_target_unless_its_destination_says_otherwise() {
     let home = TempDir::new().unwrap();
     let socket = TcpSocket::new_v4().unwrap();
     socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let url = format!("http://{}/", socket.local_addr().unwrap());
     let mut node = Node::start(home.path(), LOOPBACK).await;
-    add_destination(&node, "phone.fails", &url, "").await;
-    add_destination(&node, "phone.waits", &url, "if_unreachable: wait").await;
+    add_destination(&node, "phone.fails", &url, "if_unreachable: fail").await;
+    add_destination(&node, "phone.waits", &url, "").await;
     let fails = node.submit("phone.fails", json!({ "lead_id": 1 })).await;
     let waits = node.submit("phone.waits", json!({ "lead_id": 2 })).await;
     node.in_phase(&fails, "failed").await;

@@ -143,7 +143,7 @@ pub struct CompiledDestination {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub order_by: Option<String>,
-    /// `wait` if intents wait for a target that cannot be reached. It is absent for the default.
+    /// `wait` or `fail`, if the document says what an outage does to intents. By default they wait.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub if_unreachable: Option<String>,

@@ -48,7 +48,6 @@ const OF_CONNECTORS: [&str; 12] = [
 const READ_ONLY_KEYS: [&str; 4] = ["kind", READ_ONLY, "environment", "concurrency"];
 pub(super) const QUOTA: &str = "quota_exceeded";
 pub(super) const KEY_LIFETIME: &str = "idempotency_key_lifetime";
-/// A target that remembers them longer need not say so.
 const KEY_LIFETIME_MS_MAX: u64 = 365 * 86_400_000;
 const KINDS: [&str; 5] = ["http", "rest", "postgres", "smtp", "worker"];
 const PAYLOAD: &str = "{{ payload }}";

@@ -48,6 +48,14 @@ pub fn destination(name: &str, source: &[u8]) -> Result<Destination, Vec<Problem
     })
 }
 
+/// Whether the document of a destination says `if_unreachable: fail`. Its compiled form records
+/// only a `wait`.
+#[must_use]
+pub fn fails_if_unreachable(destination: &Destination) -> bool {
+    read_tree(&file_of(&destination.name), &destination.source, SETTING_BYTES_MAX)
+        .is_ok_and(|root| text_of(&root, "if_unreachable") == Some("fail"))
+}
+
 /// Reads the document of a channel.
 ///
 /// # Errors

@@ -170,7 +170,7 @@ pub struct Lookup {
     /// `accept` and `follow_links`.
     #[cbor(n(8), skip_if = "LookupOptions::is_default")]
     pub options: LookupOptions,
-    /// `retry_for`: how long it is retried for an intent that is held because it failed.
+    /// `retry_for`: how long any failure is retried. Without it, only passing faults are.
     #[n(9)]
     pub retry_for_ms: Option<u64>,
     /// `schema`: the JSON Schema of one answer, as JSON.

@@ -4,8 +4,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use ledger::query;
-use types::Feature;
 use types::levels::{FEATURE_LEVEL, OLDEST_SERVING_LEVEL};
+use types::{Connector, Destination, Feature};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -28,6 +28,16 @@ impl Gate {
     /// [`GateError::Fault`].
     pub fn has_feature(&self, feature: Feature) -> Result<bool, GateError> {
         Ok(feature.is_on_at(self.applied_level(feature.level())?))
+    }
+
+    /// Whether the `if_unreachable` of a destination is `wait`, which is the default from
+    /// [`Feature::SafeDefaults`] on. It may parse the document, so ask only after a fault.
+    #[must_use]
+    pub fn waits_if_unreachable(&self, destination: &Destination) -> bool {
+        destination.waits_if_unreachable
+            || (!matches!(destination.writer(), Connector::Worker | Connector::Postgres(_))
+                && self.has_feature(Feature::SafeDefaults).unwrap_or(true)
+                && !documents::fails_if_unreachable(destination))
     }
 
     /// Refuses a feature that older nodes would not apply alike.

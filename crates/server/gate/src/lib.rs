@@ -46,6 +46,7 @@ pub use audit::heads::NewestHead;
 pub use audit::hold_spans::run_hold_spans;
 pub use audit::results::{shown_reason, without_quoted_values};
 pub use audit::sinks::SinkPart;
+pub use documents::fails_if_unreachable;
 pub use errors::{ErrorCode, GateError};
 pub use execution::collector::Collector;
 pub use execution::command_batch::{EarlyClaim, FreeSlots};

@@ -12,9 +12,13 @@ use minicbor::{Decode, Encode};
 
 use crate::digest::Digest;
 use crate::glob;
+use crate::levels::Feature;
 use crate::postgres::PostgresTarget;
 use crate::rest::RestTarget;
 use crate::smtp::SmtpTarget;
+
+/// How long a target is taken to remember an `Idempotency-Key` if its document does not say.
+const KEY_LIFETIME_MS_DEFAULT: u64 = 3_600_000;
 
 /// One destination.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -47,7 +51,7 @@ pub struct Destination {
     /// Only look-ups use it. Its intents are treated as those of a resource without a connector.
     #[cbor(n(8), skip_if = "crate::codec::is_false")]
     pub read_only: bool,
-    /// An intent waits instead of failing if its target cannot be reached and nothing was done.
+    /// The document says `if_unreachable: wait`. Only `source` tells `fail` from the default.
     #[cbor(n(9), skip_if = "crate::codec::is_false")]
     pub waits_if_unreachable: bool,
 }
@@ -146,8 +150,7 @@ pub struct HttpTarget {
     /// What the body of a response contains if nothing happened.
     #[cbor(n(10), skip_if = "Vec::is_empty")]
     pub failed_when: Vec<AnswerCheck>,
-    /// How long the target remembers an `Idempotency-Key`, in milliseconds; `None` means
-    /// permanently.
+    /// `idempotency_key_lifetime`, if the document has it. See [`Self::key_lifetime_ms`].
     #[cbor(n(11), skip_if = "Option::is_none")]
     pub key_lives_ms: Option<u64>,
     /// How a response shows that a quota, such as that of a day, is used up for longer than a call
@@ -195,6 +198,13 @@ impl AnswerCheck {
 }
 
 impl HttpTarget {
+    /// How long the target remembers an `Idempotency-Key` at a feature level; `None` means always.
+    #[must_use]
+    pub fn key_lifetime_ms(&self, level: u32) -> Option<u64> {
+        let has_default = self.honours_idempotency_key && Feature::SafeDefaults.is_on_at(level);
+        self.key_lives_ms.or(has_default.then_some(KEY_LIFETIME_MS_DEFAULT))
+    }
+
     /// Every text that may refer to a `${secret:NAME}`.
     pub fn texts(&self) -> impl Iterator<Item = &str> {
         let headers = self.headers.iter().map(|(_, value)| value.as_str());
@@ -281,11 +291,11 @@ impl Destination {
 
     /// How long after the first call the target recognises a retry by its key; `None` means always.
     #[must_use]
-    pub fn key_lives_ms(&self) -> Option<u64> {
+    pub fn key_lives_ms(&self, level: u32) -> Option<u64> {
         match &self.connector {
             Connector::Worker | Connector::Smtp(_) | Connector::Postgres(_) => None,
-            Connector::Http(target) => target.key_lives_ms,
-            Connector::Rest(target) => target.write.key_lives_ms,
+            Connector::Http(target) => target.key_lifetime_ms(level),
+            Connector::Rest(target) => target.write.key_lifetime_ms(level),
         }
     }
 

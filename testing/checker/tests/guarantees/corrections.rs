@@ -75,6 +75,24 @@ fn the_fallback_group_replaces_an_approver_who_has_left_and_other_votes_stay() {
 }
 
 #[test]
+fn a_passing_fault_at_the_submit_is_retried_and_takes_no_vote() {
+    let toggle = ChangeBank { account: 0, change: BankChange::FailOrRecover };
+    let policy = policy(None, &[Rule::HoldWhen(Condition::BalanceOver(500))]);
+    let failed = [toggle.clone(), submit(1, Resource::Payout, Fields::PLAIN)];
+    let corrected = Feature::SafeDefaults.level();
+    for (rest, before, after) in [
+        (vec![approve(1)], Phase::Allowed, Phase::Held),
+        (vec![toggle, Step::Retry(1, None)], Phase::Held, Phase::Allowed),
+    ] {
+        let steps = [failed.to_vec(), rest].concat();
+        for (level, phase) in [(corrected - 1, before), (corrected, after)] {
+            let history = History { level, policy: policy.clone(), steps: steps.clone() };
+            assert_eq!(Campaign::at_level(level).check(&history), Ok(vec![phase]), "{steps:?}");
+        }
+    }
+}
+
+#[test]
 fn a_passing_fault_of_a_look_up_costs_no_vote() {
     let toggle = ChangeBank { account: 0, change: BankChange::FailOrRecover };
     let policy = policy(None, &[Rule::HoldWhen(Condition::PayeeIs(0))]);

@@ -485,7 +485,7 @@ pub enum Refusal {
     #[n(72)]
     #[error("{0}")]
     RuleBlocks(#[n(0)] RuleRefusal),
-    /// An approved intent waits for a look-up that has met a passing fault.
+    /// An intent waits for a look-up that has met a passing fault.
     #[n(73)]
     #[error("{0}")]
     LookupUnavailable(#[n(0)] crate::forms::retries::UnavailableLookup),

@@ -3,6 +3,7 @@
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::fmt;
 
 use minicbor::{Decode, Encode};
 use policy::Facts;
@@ -40,11 +41,7 @@ pub struct LookupRetry {
 }
 
 /// See [`crate::forms::Refusal::LookupUnavailable`].
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, thiserror::Error)]
-#[error(
-    "{intent} stays approved, but cannot start until the look-up `{lookup}` answers; retry once \
-     it does"
-)]
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct UnavailableLookup {
     /// The intent.
     #[n(0)]
@@ -52,6 +49,27 @@ pub struct UnavailableLookup {
     /// The name of the look-up.
     #[n(1)]
     pub lookup: String,
+    /// An approval is refused, and not a start. From feature level 19 on.
+    #[cbor(n(2), skip_if = "types::codec::is_false")]
+    pub is_held: bool,
+}
+
+impl fmt::Display for UnavailableLookup {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { intent, lookup, is_held } = self;
+        if *is_held {
+            return write!(
+                f,
+                "nobody can approve this while the gate retries the look-up `{lookup}`; wait \
+                 until it answers, or reject the intent"
+            );
+        }
+        write!(
+            f,
+            "{intent} stays approved, but cannot start until the look-up `{lookup}` answers; \
+             retry once it does"
+        )
+    }
 }
 
 /// See [`crate::forms::Command::RetryLookups`].

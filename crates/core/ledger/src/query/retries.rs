@@ -1,10 +1,11 @@
 //! Which intents have their look-ups retried, and whether that may continue.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use policy::{Facts, PolicySet};
 use types::codec::decode;
-use types::{AgentStatus, LogTime, LookupRequest, LookupResult, NamespaceId, Phase};
+use types::{AgentStatus, Feature, LogTime, LookupRequest, LookupResult, NamespaceId, Phase};
 
 use crate::forms::Fault;
 use crate::forms::intents::Head;
@@ -14,6 +15,9 @@ use crate::query::read::{Direction, Read};
 use crate::query::rules::evidence;
 use crate::query::rules::policies::policy_set;
 use crate::query::{outward, previews, state};
+
+/// The span of retries that end only when their intent expires.
+pub(crate) const UNTIL_EXPIRY_MS: u64 = u64::MAX;
 
 /// The first `limit` intents whose look-ups are retried, in the order of their submits.
 pub fn lookup_retries(
@@ -75,18 +79,30 @@ pub fn is_retry_over(
     let agent = state::agent(ledger, namespace, head.agent)?;
     // The write may have been made or rejected in the time that a restored copy lacks.
     let restored_at = state::cluster(ledger)?.and_then(|row| row.unknown_until);
+    let by_default = state::has_feature(ledger, Feature::SafeDefaults)?;
     Ok(now >= retry.until.min(head.expires_at)
-        || retry.lookups.iter().any(|name| retry_for_ms(&set, name).is_none())
+        || retry.lookups.iter().any(|name| retry_for_ms(&set, name, by_default).is_none())
         || agent.is_none_or(|agent| agent.status == AgentStatus::Revoked)
         || restored_at.is_some_and(|at| head.submitted_at <= at)
         || has_preview_of_other_destination(ledger, namespace, head)?)
 }
 
 /// How long the failed look-ups of some facts are retried. It is `None` if none has failed, or if
-/// one of them has no `retry_for`.
-#[must_use]
-pub fn retry_span_ms(set: &PolicySet, facts: &Facts) -> Option<u64> {
-    failed_requests(facts).map(|request| retry_for_ms(set, &request.name)).min().flatten()
+/// one of them is not retried. Stored answers do not say whether their faults pass, so those of the
+/// look-ups that are `retried` already count as passing.
+pub fn retry_span_ms(
+    ledger: &(impl Read + ?Sized),
+    set: &PolicySet,
+    facts: &Facts,
+    retried: &[String],
+) -> Result<Option<u64>, Fault> {
+    let by_default = state::has_feature(ledger, Feature::SafeDefaults)?;
+    let span_ms = |request: &LookupRequest| {
+        let is_passing =
+            retried.contains(&request.name) || facts.passing_faults().any(|one| one == request);
+        retry_for_ms(set, &request.name, by_default && is_passing)
+    };
+    Ok(failed_requests(facts).map(span_ms).min().flatten())
 }
 
 pub(crate) fn failed_requests(facts: &Facts) -> impl Iterator<Item = &LookupRequest> {
@@ -106,8 +122,9 @@ fn may_wait(head: &Head) -> bool {
         && (head.is_decided_by_people() || head.step_of().is_some())
 }
 
-fn retry_for_ms(set: &PolicySet, name: &str) -> Option<u64> {
-    set.lookups.iter().find(|lookup| lookup.name == name)?.retry_for_ms
+fn retry_for_ms(set: &PolicySet, name: &str, by_default: bool) -> Option<u64> {
+    let lookup = set.lookups.iter().find(|lookup| lookup.name == name)?;
+    lookup.retry_for_ms.or(by_default.then_some(UNTIL_EXPIRY_MS))
 }
 
 fn has_preview_of_other_destination(

@@ -334,7 +334,7 @@ impl LeaderTerm {
     fn wait_if_unreachable(&self, outcome: Outcome, destination: &Destination) -> Outcome {
         let Outcome::Unreachable { why, .. } = &outcome else { return outcome };
         self.meters.target_unreachable();
-        if !destination.waits_if_unreachable {
+        if !self.gate.waits_if_unreachable(destination) {
             return outcome;
         }
         Outcome::Unavailable { why: why.clone(), retry_after: Duration::ZERO }

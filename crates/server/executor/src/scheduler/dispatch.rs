@@ -13,8 +13,8 @@ use gate::{
 };
 use ledger::query::Step;
 use tokio::time::Instant;
-use types::LogTime;
 use types::limits::RETRY_AFTER_MS_MAX;
+use types::{Destination, LogTime};
 
 use crate::scheduler::attempt::{AttemptResult, LeaderTerm};
 use crate::scheduler::lanes::{LaneId, Lanes, Slot};
@@ -237,9 +237,9 @@ impl Dispatcher {
         let account = self.lanes.open(&lane, concurrency(&pending));
         if let Some(Obstacle::Paused(probe_at)) = pending.obstacle {
             // A new leader may reach a target that the last one could not.
-            let waits =
-                pending.destination.as_ref().is_some_and(|found| found.waits_if_unreachable);
-            let probes_now = waits && !self.tried.contains(&lane);
+            let waits = |found: &Destination| self.term.gate.waits_if_unreachable(found);
+            let probes_now =
+                !self.tried.contains(&lane) && pending.destination.as_deref().is_some_and(waits);
             account.probe_at = Some(if probes_now { now } else { probe_at });
             if !account.may_claim(now) {
                 return Ok(());

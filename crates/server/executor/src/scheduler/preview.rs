@@ -83,7 +83,8 @@ impl LeaderTerm {
         let rows = spans::within(span.context(), rows);
         let rows = rows.await.inspect_err(|_| span.fail("preview_failed"));
         let is_held = work.head.phase == Phase::Held;
-        let waits = serving.as_ref().is_some_and(|found| found.waits_if_unreachable);
+        let waits =
+            || serving.as_deref().is_some_and(|found| self.gate.waits_if_unreachable(found));
         // It may be large, and policy is about to read its payload again.
         drop((span, work));
         let void = match retry {
@@ -107,7 +108,9 @@ impl LeaderTerm {
                 }
                 (self.gate.postpone_reading(namespace, reading, why).await?, result)
             }
-            Err(Stopped::Fault(Fault::Refused(refusal))) if !(refusal.is_unauthorized && waits) => {
+            Err(Stopped::Fault(Fault::Refused(refusal)))
+                if !(refusal.is_unauthorized && waits()) =>
+            {
                 (self.end_refused(namespace, reading, refusal).await?, AttemptResult::Done)
             }
             Err(Stopped::Fault(fault)) => {
@@ -148,7 +151,8 @@ impl LeaderTerm {
         let why = fault.into_why();
         tracing::info!(%intent, why, "its rows cannot be read now; retrying later");
         let waits = |found: &&Destination| {
-            found.waits_if_unreachable || matches!(found.writer(), Connector::Postgres(_))
+            self.gate.waits_if_unreachable(found)
+                || matches!(found.writer(), Connector::Postgres(_))
         };
         if let Some(destination) = serving.filter(waits).filter(|_| is_down) {
             self.meters.target_unreachable();

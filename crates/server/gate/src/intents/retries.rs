@@ -62,8 +62,12 @@ impl Gate {
         let facts = self.facts_again(namespace, intent, Answers::Retried).await?;
         let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;
         let set = in_force.engine.set();
-        if facts.as_ref().is_some_and(|facts| query::retry_span_ms(set, facts).is_some()) {
-            return Ok(RetryReading::Failed);
+        if let Some(facts) = &facts {
+            let (span_ms, _) =
+                self.look(|state, _| Ok(query::retry_span_ms(state, set, facts, &[])?))?;
+            if span_ms.is_some() {
+                return Ok(RetryReading::Failed);
+            }
         }
         Ok(RetryReading::Ready(Box::new(RetryLookups { intent, based_on, facts })))
     }

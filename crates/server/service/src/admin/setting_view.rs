@@ -167,7 +167,8 @@ fn writable(destination: &Destination) -> api::CompiledDestination {
         kind: destination.connector.kind().into(),
         environment: destination.environment.clone(),
         order_by: destination.order_by.clone(),
-        if_unreachable: destination.waits_if_unreachable.then(|| "wait".into()),
+        if_unreachable: (destination.waits_if_unreachable.then(|| "wait".into()))
+            .or_else(|| gate::fails_if_unreachable(destination).then(|| "fail".into())),
         partial_failure: partial_failure(destination).map(Into::into),
         execute: destination.has_connector().then(|| destination.execute.name().into()),
         idempotency: idempotency(destination).map(Into::into),

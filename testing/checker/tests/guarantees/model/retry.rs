@@ -8,9 +8,20 @@ use crate::scenario::*;
 impl Model {
     /// Notes that the gate has just judged an intent on which no reviewer has acted.
     pub(super) fn begin_retries(&mut self, view: &View) {
+        let is_passing = view.has_met_passing_fault
+            && Bank::has_passing_faults(self.intents[&view.name].request.account);
+        let by_default = view.retries_by_default && is_passing && !self.policy.reads_before;
         let until = self.policy.retries.then_some(self.now.time + RETRY);
+        let until = until.or(by_default.then_some(Seconds::MAX));
         let intent = self.intent(view.name);
         intent.retried_until = until.filter(|_| view.lookup.is_some() && can_be_retried(intent));
+    }
+
+    /// Whether nobody may approve an intent, because its look-up is retried.
+    pub(super) fn refuses_votes(&self, intent: &Intent, view: &View) -> bool {
+        view.retries_by_default
+            && intent.retried_until > Some(self.now.time)
+            && can_be_retried(intent)
     }
 
     pub(super) fn waits_only_for_retry(&self, intent: &Intent) -> bool {

@@ -52,6 +52,8 @@ impl Model {
     }
 
     fn vote_accepted(&mut self, cast: CastVote, verdict: Verdict, view: &View) -> Check {
+        let is_early = self.refuses_votes(&self.intents[&view.name], view);
+        WhatWasShown.forbids(is_early, "a vote counted while the look-up was retried")?;
         self.intent(view.name).votes.push(cast);
         self.intent(view.name).retried_until = None;
         let intent = &self.intents[&view.name];
@@ -95,6 +97,7 @@ impl Model {
         let is_void = intent.requester() == Some(cast.vote.by) && view.has_built_in_reason();
         let is_decisive = !intent.awaits_preview
             && !is_void
+            && !self.refuses_votes(intent, view)
             && cast.vote.digest == NamedDigest::Current
             && shown.is_approved_by(&self.people.count_certain(&votes, intent));
         if !is_decisive || !now.has_same_policy(shown) || shown.has(Severity::Block) {

@@ -148,6 +148,9 @@ pub(crate) struct View {
     pub(crate) has_read: bool,
     /// Whether that look-up met a passing fault, at a feature level that waits for its end.
     pub(crate) has_met_passing_fault: bool,
+    /// Whether the feature level retries a passing fault without `retry_for`, and refuses votes
+    /// during retries.
+    pub(crate) retries_by_default: bool,
     /// Whether the gate says that it is approved, and waits for its look-up.
     pub(crate) waits_for_lookup: bool,
     pub(crate) standing: Option<Name>,

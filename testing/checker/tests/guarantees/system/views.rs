@@ -70,6 +70,8 @@ impl System {
             has_read: *self.target.was_read.lock(),
             has_met_passing_fault: *self.target.has_met_passing_fault.lock()
                 && self.query(|state| query::has_feature(state, Feature::LookupWaits)),
+            retries_by_default: self
+                .query(|state| query::has_feature(state, Feature::SafeDefaults)),
             waits_for_lookup: self.query(|state| query::waits_for_lookup(state, &head)),
             standing: standing.map(|(name, _)| *name),
             original: proposal.undoes.map(|id| self.name_of(id)),

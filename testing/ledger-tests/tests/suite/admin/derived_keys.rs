@@ -14,6 +14,7 @@ use crate::admin::restore::{command, unfreeze};
 use crate::support::phone::Scene;
 use crate::support::{ADMIN, NS, accepted, http_destination, word};
 
+const GATES: &str = "gates: [{name: calls, resource: phone, policies: [require_approval_over: 2]}]";
 const HOUR_MS: u64 = 3_600_000;
 const LIFETIME_MS: u64 = 2 * HOUR_MS;
 
@@ -29,8 +30,7 @@ fn destination(change: impl FnOnce(&mut HttpTarget)) -> Destination {
 fn scene(first: Destination) -> Scene {
     let mut scene = Scene::of(true);
     scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::DerivedKeys.level()));
-    let gates = "gates: [{name: calls, resource: phone, policies: [require_approval_over: 2]}]";
-    scene.node.apply_policies(&[("gates.yaml", gates)]);
+    scene.node.apply_policies(&[("gates.yaml", GATES)]);
     scene.node.apply_destinations(vec![first]);
     scene
 }
@@ -97,6 +97,35 @@ fn precaution_is_skipped_only_if_the_target_would_recognise_a_lost_write() {
         restore(&mut scene, 4);
         scene.node.apply_destinations(vec![destination(current)]);
         assert_eq!(word(&submit(&mut scene, "a")), phase, "case {case}");
+    }
+}
+
+#[test]
+fn a_key_without_a_stated_lifetime_is_trusted_for_an_hour_after_the_first_call() {
+    let safe = Feature::SafeDefaults.level();
+    for (level, is_repeated) in [(safe - 1, true), (safe, false)] {
+        let mut scene = scene(destination(|target| target.key_lives_ms = None));
+        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(level));
+        scene.node.apply_policies(&[("gates.yaml", GATES)]);
+        let intent = accepted(&submit(&mut scene, "a"));
+        for _ in 0..2 {
+            let order = scene.claim(intent).unwrap();
+            scene.node.report_attempt(order.id, AttemptEnd::InDoubt);
+            scene.node.wait_ms(HOUR_MS * 2 / 3);
+        }
+        assert_eq!(scene.claim(intent).is_ok(), is_repeated, "level {level}");
+    }
+}
+
+#[test]
+fn precaution_stays_an_hour_after_the_loss_if_no_key_lifetime_is_stated() {
+    let safe = Feature::SafeDefaults.level();
+    for (level, phase) in [(safe - 1, "allowed"), (safe, "held")] {
+        let mut scene = scene(destination(|target| target.key_lives_ms = None));
+        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(level));
+        scene.node.apply_policies(&[("gates.yaml", GATES)]);
+        restore(&mut scene, 4);
+        assert_eq!(word(&submit(&mut scene, "a")), phase, "level {level}");
     }
 }
 

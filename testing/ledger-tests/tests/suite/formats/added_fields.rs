@@ -94,7 +94,7 @@ fn waits_for_look_ups_have_stable_bytes() {
     };
     assert_eq!(hex(&encode(&held)), "860102816161616203f4");
     assert_eq!(hex(&encode(&LookupRetry { is_approved: true, ..held })), "870102816161616203f4f5");
-    let refusal = UnavailableLookup { intent: IntentId(2), lookup: "a".into() };
+    let refusal = UnavailableLookup { intent: IntentId(2), lookup: "a".into(), is_held: false };
     assert_eq!(hex(&encode(&Refusal::LookupUnavailable(refusal))), "8218498182026161");
     assert_eq!(hex(&encode(&Evidence::default())), "8200f4");
     let evidence = Evidence { passing_faults: vec![1], ..Evidence::default() };

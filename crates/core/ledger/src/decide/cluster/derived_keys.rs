@@ -61,7 +61,9 @@ impl LostPeriod {
             return Ok(false);
         };
         let answered_by = stamp.time.plus_ms(u64::from(CONNECTOR_TIMEOUT_MS_MAX));
-        let mut lifetimes = then.key_lives_ms.into_iter().chain(now.key_lives_ms);
+        let level = state::feature_level(ledger)?;
+        let mut lifetimes =
+            then.key_lifetime_ms(level).into_iter().chain(now.key_lifetime_ms(level));
         Ok(then.url == now.url && lifetimes.all(|ms| answered_by < self.began_at.plus_ms(ms)))
     }
 }

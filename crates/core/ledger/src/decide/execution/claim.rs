@@ -164,7 +164,8 @@ pub(crate) fn claim(
     }
     let mut order = order(stamp, &head, command.execution, command.epoch, node, &destination);
     if let Some(last) = head.execution.filter(|_| again) {
-        continue_from(&mut order, state::order(ledger, namespace, last)?, &destination);
+        let keys_expire = destination.key_lives_ms(state::feature_level(ledger)?).is_some();
+        continue_from(&mut order, state::order(ledger, namespace, last)?, keys_expire);
     }
     let issued = Event::Order(OrderEvent::OrderIssued {
         order: Box::new(order.clone()),
@@ -184,9 +185,9 @@ fn claiming_node(ledger: &impl Read, epoch: LogIndex) -> Result<Option<NodeId>, 
 }
 
 /// Lets an attempt continue from what the last one reported.
-fn continue_from(order: &mut OrderRow, last: Option<OrderRow>, destination: &Serving) {
+fn continue_from(order: &mut OrderRow, last: Option<OrderRow>, keys_expire: bool) {
     let Some(last) = last else { return };
-    if destination.key_lives_ms().is_some() {
+    if keys_expire {
         order.first_at = Some(last.first_at.unwrap_or(last.issued_at));
     }
     order.interruption = last.was_interrupted().then_some(Interruption::Resumed);

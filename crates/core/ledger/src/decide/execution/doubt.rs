@@ -128,7 +128,8 @@ pub(crate) fn is_forgotten(
     destination: &Destination,
     now: LogTime,
 ) -> Result<bool, Fault> {
-    let (Some(lives_ms), Some(last)) = (destination.key_lives_ms(), head.execution) else {
+    let level = state::feature_level(ledger)?;
+    let (Some(lives_ms), Some(last)) = (destination.key_lives_ms(level), head.execution) else {
         return Ok(false);
     };
     let last = state::order(ledger, namespace, last)?;

@@ -23,6 +23,7 @@ use crate::decide::intents::guard;
 use crate::decide::previews::preview;
 use crate::decide::release::context::{Context, Stored};
 use crate::decide::release::{self, Request, Verdict};
+use crate::decide::retries::begin::check_not_retried;
 use crate::decide::rules::check::Pending;
 use crate::decide::transition::Transition;
 use crate::forms::access::{AgentRow, KeyRow};
@@ -154,6 +155,7 @@ pub(crate) fn cast(
         return Ok(too_late(&head, stamp.time));
     }
     preview::is_read(ledger, namespace, &head)?;
+    check_not_retried(ledger, &head, stamp.time)?;
     check_digest(&head, command.digest)?;
     let confirms = is_confirmation(ledger, namespace, &head, voter, command)?;
     if confirms {

@@ -38,7 +38,7 @@ pub(crate) fn wait(
         is_approved: true,
     };
     let is_new = lookup_retry(ledger, head)?.as_ref() != Some(&retry);
-    let refusal = Refusal::LookupUnavailable(UnavailableLookup { intent, lookup });
+    let refusal = Refusal::LookupUnavailable(UnavailableLookup { intent, lookup, is_held: false });
     Ok(Some(Transition {
         events: Vec::from_iter(is_new.then(|| RetryEvent::Began(retry).into())),
         ..Transition::reply(Reply::Refused(refusal))

@@ -1,4 +1,4 @@
-//! Which held intents have their look-ups retried, and the reason that says so.
+//! Which held intents have their look-ups retried, and what that means for reviewers.
 
 use alloc::format;
 use alloc::string::String;
@@ -9,12 +9,14 @@ use policy::facts::{Applies, ScopeFacts};
 use policy::judge::BLOCK_UNCHECKED;
 use policy::rules::RateLimits;
 use policy::{Facts, Finding, PolicySet};
-use types::{IntentId, LogTime, NamespaceId, Outcome, Reason, RuleSource};
+use types::{Feature, IntentId, LogTime, NamespaceId, Outcome, Reason, RuleSource};
 
-use crate::forms::Fault;
 use crate::forms::intents::{Decision, Head};
-use crate::forms::retries::{LookupRetry, RETRYING, RetryEvent};
-use crate::query::retries::{failed_requests, lookup_retry, retry_span_ms};
+use crate::forms::retries::{LookupRetry, RETRYING, RetryEvent, UnavailableLookup};
+use crate::forms::{Fault, Refusal, Stop};
+use crate::query::retries::{
+    UNTIL_EXPIRY_MS, failed_requests, is_retry_over, lookup_retry, retry_span_ms,
+};
 use crate::query::rules::policies::policy_set;
 use crate::query::{Read, previews, state};
 
@@ -42,18 +44,19 @@ impl NewDecision<'_> {
         head: &Head,
     ) -> Result<Option<RetryEvent>, Fault> {
         let Some(retry) = lookup_retry(ledger, head)? else { return Ok(None) };
-        Ok(self.retry_until(ledger, Some(retry.until))?.or(Some(RetryEvent::Ended(head.id))))
+        Ok(self.retry_until(ledger, Some(&retry))?.or(Some(RetryEvent::Ended(head.id))))
     }
 
     fn retry_until(
         self,
         ledger: &impl Read,
-        until: Option<LogTime>,
+        running: Option<&LookupRetry>,
     ) -> Result<Option<RetryEvent>, Fault> {
         let Self { namespace, intent, decision, facts } = self;
         let Some(first) = failed_requests(facts).next() else { return Ok(None) };
         let set = policy_set(ledger, namespace)?;
-        let Some(span_ms) = retry_span_ms(&set, facts) else { return Ok(None) };
+        let retried = running.map(|retry| retry.lookups.as_slice()).unwrap_or_default();
+        let Some(span_ms) = retry_span_ms(ledger, &set, facts, retried)? else { return Ok(None) };
         // A temporary namespace has no destinations, so its look-ups never answer.
         let is_temporary =
             state::namespace(ledger, namespace)?.is_some_and(|row| row.expires_at.is_some());
@@ -69,7 +72,7 @@ impl NewDecision<'_> {
         });
         let mut lookups: Vec<String> = failed_requests(facts).map(|one| one.name.clone()).collect();
         lookups.dedup();
-        let until = until.unwrap_or(decision.at.plus_ms(span_ms));
+        let until = running.map_or(decision.at.plus_ms(span_ms), |retry| retry.until);
         let destination = first.destination.clone();
         let retry = LookupRetry {
             namespace,
@@ -86,6 +89,22 @@ impl NewDecision<'_> {
         decision.reasons.insert(position, explain(&retry));
         Ok(Some(RetryEvent::Began(retry)))
     }
+}
+
+/// Nobody approves an intent that the gate is going to judge again.
+///
+/// # Errors
+/// Refused while its look-ups are retried.
+pub(crate) fn check_not_retried(ledger: &impl Read, head: &Head, now: LogTime) -> Result<(), Stop> {
+    if state::has_feature(ledger, Feature::SafeDefaults)?
+        && let Some(retry) = lookup_retry(ledger, head)?
+        && !is_retry_over(ledger, &retry, head, now)?
+    {
+        let lookup = retry.lookups.join("`, `");
+        let unavailable = UnavailableLookup { intent: head.id, lookup, is_held: true };
+        return Err(Refusal::LookupUnavailable(unavailable).into());
+    }
+    Ok(())
 }
 
 fn holding(decision: &Decision) -> impl Iterator<Item = &Reason> {
@@ -116,7 +135,11 @@ fn is_unevaluated(set: &PolicySet, scope: &ScopeFacts, reason: &Reason) -> bool 
 }
 
 fn explain(retry: &LookupRetry) -> Reason {
-    let (names, until) = (retry.lookups.join("`, `"), shown_time(retry.until));
+    let names = retry.lookups.join("`, `");
+    let until = match retry.until {
+        LogTime(UNTIL_EXPIRY_MS) => String::from("the intent expires"),
+        time => shown_time(time),
+    };
     let message = format!(
         "Unless a reviewer acts first, the gate judges this again once it can look up `{names}`. \
          It retries until {until}"

@@ -209,6 +209,25 @@ async fn a_destination_is_shown_as_written_and_as_compiled() {
 }
 
 #[tokio::test]
+async fn a_destination_waits_by_default_from_the_level_of_safe_defaults() {
+    let safe = types::Feature::SafeDefaults.level();
+    for (level, stated, waits) in [
+        (safe - 1, None, false),
+        (safe - 1, Some("wait"), true),
+        (safe, None, true),
+        (safe, Some("fail"), false),
+    ] {
+        let api = TestApi::at_level(level, false).await;
+        let line = stated.map(|word| format!("if_unreachable: {word}\n")).unwrap_or_default();
+        put_yaml(&api, CRM_ALL, "", &format!("{line}{CRM}")).await.is(201);
+        let shown = api.get(CRM_ALL, &api.auditor).await.is(200);
+        assert_eq!(shown.body["compiled"]["if_unreachable"], json!(stated));
+        let stored = api.gate.serving(types::NamespaceId::DEFAULT, "crm.a").unwrap().unwrap();
+        assert_eq!(api.gate.waits_if_unreachable(&stored), waits, "{stated:?} at {level}");
+    }
+}
+
+#[tokio::test]
 async fn a_mail_destination_is_shown_with_its_secret_by_name() {
     let api = TestApi::open().await;
     let yaml = "kind: smtp\nserver: {host: '::1', tls: implicit, user: gate, \

@@ -133,14 +133,37 @@ async fn a_failure_at_the_claim_is_retried_ten_times() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn removing_retry_for_leaves_waiting_intents_to_reviewers() {
-    let (api, shop) = open(POLICY).await;
-    let id = refund(&api, "a", 1).await;
-    let policies = json!({ "policies": { "refunds": POLICY.replace(", retry_for: 10m", "") } });
-    api.put("/v1/policies", &api.admin, policies).await.is(200);
+async fn by_default_only_a_passing_fault_is_retried() {
+    let (api, shop) = open(&POLICY.replace(", retry_for: 10m", "")).await;
+    let passing = refund(&api, "a", 1).await;
+    let worsening = refund(&api, "broken", 2).await;
+    api.log.advance_ms(1_800_000);
+    lead_for_a_minute(&api).await;
+    assert_eq!(state(&api, &passing).await, "retrying");
+    assert_eq!(state(&api, &worsening).await, "retrying");
+
+    shop.is_misconfigured.store(true, Ordering::SeqCst);
+    let lasting = refund(&api, "a", 3).await;
     shop.is_up.store(true, Ordering::SeqCst);
     lead_for_a_minute(&api).await;
-    assert_eq!(state(&api, &id).await, "held");
+    for (id, end) in [(passing, "allowed"), (worsening, "held"), (lasting, "held")] {
+        assert_eq!(state(&api, &id).await, end);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_retried_intent_can_be_rejected_but_is_approved_only_once_its_look_up_answers() {
+    let (api, shop) = open(REVIEWED).await;
+    let (wanted, unwanted) = (refund(&api, "a", 1).await, refund(&api, "a", 2).await);
+    let approve = format!("/v1/intents/{wanted}/approve");
+    let refused = api.post(&approve, &api.reviewer, json!({})).await.is(409);
+    assert_eq!(refused.text("error"), "lookup_unavailable");
+    api.post(&format!("/v1/intents/{unwanted}/reject"), &api.reviewer, json!({})).await.is(200);
+
+    shop.is_up.store(true, Ordering::SeqCst);
+    lead_for_a_minute(&api).await;
+    api.post(&approve, &api.reviewer, json!({})).await.is(200);
+    assert_eq!(execute(&api, &wanted).await, Value::Null);
 }
 
 #[tokio::test(start_paused = true)]
@@ -220,9 +243,11 @@ async fn another_answer_or_a_lasting_fault_ends_the_wait_and_asks_reviewers_agai
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_intent_that_was_approved_during_the_outage_does_not_wait() {
-    let (api, _) = open(REVIEWED).await;
-    let id = approved_refund(&api).await;
+async fn an_intent_that_was_approved_after_its_retries_does_not_wait() {
+    let (api, _) = open(&REVIEWED.replace("payload.order", "payload.order, retry_for: 1m")).await;
+    let id = refund(&api, "a", 1).await;
+    api.log.advance_ms(61_000);
+    api.post(&format!("/v1/intents/{id}/approve"), &api.reviewer, json!({})).await.is(200);
     assert_eq!(execute(&api, &id).await, Value::Null);
 }
 
