@@ -147,14 +147,14 @@ pub(crate) struct RoleArgs {
     role: Role,
 }
 
-/// Issue a new API key, which is shown only once. Older keys stay valid for the --overlap time.
+/// Issue a new API key, which is shown only once. Older keys stop working at once.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate agent rotate-key agt_45c0f6b0910eccd2 --overlap 1h")]
 pub(crate) struct RotateArgs {
     #[command(flatten)]
     agent: AgentRef,
-    /// How long older keys stay valid, e.g. 1h. Use `0s` to invalidate them now
-    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = seconds)]
+    /// Keep older keys valid for this long, e.g. 1h
+    #[arg(long, value_name = "TIME", default_value = "0s", value_parser = seconds)]
     overlap: u64,
 }
 
