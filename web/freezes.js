@@ -43,7 +43,8 @@ export async function freezes({ root, query, me, signal }) {
     const act = async (work, row) => {
         const answer = await work(row, me);
         if (answer === undefined) return;
-        tell("good", answer);
+        if (answer.warning) tell("bad", prose(capitalized(answer.warning)));
+        else tell("good", answer);
         await read().catch(skip);
         keepFocus();
     };
@@ -114,7 +115,8 @@ export async function beginFreeze({ scope, match, name: known }, me) {
         },
     });
     if (answer === undefined) return undefined;
-    const { running, running_more: isMore } = answer;
+    const { running, running_more: isMore, warning } = answer;
+    if (warning) return { warning };
     if (running.length === 0 && !isMore) {
         return "The freeze is active. Nothing that it covers will start.";
     }

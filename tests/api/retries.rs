@@ -57,7 +57,7 @@ fn the_advice_after_a_lost_answer_makes_no_second_change() {
         assert!(again.status.success(), "{again:?}");
         assert_eq!(count(words[0]), before + 1, "{words:?}");
     }
-    let freeze = ["freeze", "resource", "mail.*", "--reason", "outage"];
+    let freeze = ["freeze", "resource", "email.*", "--reason", "outage"];
     let advice = String::from_utf8(run(&lossy, &freeze).stderr).unwrap();
     assert!(advice.contains("unknown: run the same command again"), "{advice}");
     assert!(run(node, &freeze).status.success());

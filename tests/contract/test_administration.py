@@ -34,7 +34,7 @@ DOCUMENTS = {
             to: ada@example.com, subject: Hello, text: Hello""",
     },
     "channels": {
-        "webhook": "kind: webhook, url: URL, secret: SECRET, events: [held], resources: [a.*]",
+        "webhook": "kind: webhook, url: URL, secret: SECRET, events: [held], resources: [sql]",
         "json": "kind: json, url: URL, headers: {X-Key: SECRET}, body: {a: b}, events: [held]",
         "email": f"""kind: email, server: {{{SERVER}}}, from: gate@example.com,
             to: [ada@example.com], events: [held]""",

@@ -5,6 +5,7 @@ mod dev;
 mod guide;
 mod init;
 mod losses;
+mod names;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use audit_json::times::iso;
 use clap::Args;
-use client::{Client, ReleasedForm, Request};
+use client::{ReleasedForm, Request};
 use gate::ids;
-use qgate_terminal::failure::{Exit, Outcome};
+use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::names::{self, Names};
 use qgate_terminal::output::{Column, cell, harmless, note};
 use types::limits::FREEZE_WAIT_MS_MAX;
-use types::{FREEZE_SCOPES, LogTime, glob};
+use types::{FREEZE_SCOPES, LogTime};
 
 use crate::duration::seconds;
 
@@ -98,8 +98,8 @@ pub(crate) async fn freeze(global: &Global, mut args: FreezeArgs) -> Outcome {
         .seconds
         .map(|seconds| iso(LogTime(ids::unix_ms().saturating_add(seconds.saturating_mul(1_000)))));
     let body = api::FreezeRequest {
-        scope: args.scope.clone().unwrap_or_default(),
-        r#match: args.matches.clone(),
+        scope: args.scope.unwrap_or_default(),
+        r#match: args.matches,
         reason: args.reason.unwrap_or_default(),
         until,
     };
@@ -109,27 +109,18 @@ pub(crate) async fn freeze(global: &Global, mut args: FreezeArgs) -> Outcome {
     let mut answer = client.fetch::<api::Freeze>(request).await?;
     Names::new(&client, output).replace(&mut answer.data.matches).await;
     output.answer(&answer, COLUMNS);
+    if let Some(warning) = &answer.data.warning {
+        let id = &answer.data.id;
+        let next = format!("freeze the right name, then end this one with `qgate unfreeze {id}`");
+        return Err(Failure::refused(harmless(warning)).next(next));
+    }
     if !output.is_json() {
         say_running(&answer.data);
         if let Some(running) = answer.data.running.filter(|calls| !calls.is_empty()) {
             output.rows(&answer.body, &running, RUNNING);
         }
-        if args.scope.as_deref() == Some("destination") {
-            say_if_unknown(&client, args.matches.as_deref().unwrap_or_default()).await;
-        }
     }
     Ok(Exit::Done)
-}
-
-/// Warns of a misspelled name, which stops nothing, if the caller may read destinations.
-async fn say_if_unknown(client: &Client, pattern: &str) {
-    let Ok(answer) = client.get(&["v1", "destinations"]).await else { return };
-    let Ok(api::DestinationList { destinations, .. }) = answer.read() else { return };
-    let names: Vec<&str> = destinations.iter().map(|row| row.name.as_str()).collect();
-    if !names.iter().any(|name| glob::matches(pattern, name)) {
-        let known = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
-        note(&format!("no destination matches {pattern}; there are: {}", harmless(&known)));
-    }
 }
 
 fn say_running(freeze: &api::Freeze) {

@@ -70,6 +70,11 @@ pub struct Freeze {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub ended: Option<bool>,
+    /// Says that the freeze covers no known resource, and gives the nearest name. It is present
+    /// only in the response that starts such a freeze.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub warning: Option<String>,
 }
 
 /// The intents of one agent and one resource that a freeze keeps from running.

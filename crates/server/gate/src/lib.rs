@@ -36,6 +36,7 @@ pub use admin::checks::{
 pub use admin::cluster::{ChangedCluster, JoinToken, NewJoinToken};
 pub use admin::configuration::{ConfigurationChanges, DocumentChanges};
 pub use admin::freezes::{FreezeRequest, NewFreeze};
+pub use admin::known_resources::{KnownResources, UnknownResource};
 pub use admin::recovery::RecoveryError;
 pub use admin::rule_reads::{DeclaredLookup, RuleReads};
 pub use admin::settings::{NewSetting, NewSettings, SettingChange};

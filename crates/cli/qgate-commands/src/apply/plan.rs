@@ -83,8 +83,19 @@ pub(super) async fn plan(
     };
     planner.check(&request, &active).await?;
     let Planner { mut plan, deletions, .. } = planner;
+    plan.steps.sort_by_key(|step| names_resources(folder, step));
     plan.steps.extend(deletions.into_iter().rev());
     Ok(plan)
+}
+
+/// Whether the step puts a channel with `resources`, which only the new policies may make known.
+fn names_resources(folder: &Folder, step: &Step) -> bool {
+    let channels = folder.subfolders.get(&step.kind).filter(|_| step.kind == Kind::Channel);
+    step.changes.iter().any(|Change { item, .. }| {
+        let text = channels.and_then(|files| files.get(&item.name)?.text.as_ref());
+        let channel = text.and_then(|text| documents::channel(&item.name, text.as_bytes()).ok());
+        channel.is_some_and(|channel| !channel.resources.is_empty())
+    })
 }
 
 impl Planner<'_> {

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::forms::people::{GroupRow, group_key};
-use ledger::query::{Overlay, Read};
+use ledger::query::{self, Overlay, Read};
 use policy::PolicySet;
 use policy_compiler::{Compiled, SourceFile};
 use types::destination::serving;
@@ -13,6 +13,7 @@ use types::{Channel, Destination, NamespaceId, Sink};
 use yaml_reader::Problem;
 
 use crate::admin::checks::Findings;
+use crate::admin::known_resources::KnownResources;
 use crate::admin::settings::Setting;
 use crate::admin::warnings::lookup_warning;
 use crate::errors::GateError;
@@ -56,12 +57,13 @@ impl Gate {
         let (mut problems, mut losses) = (Vec::new(), Vec::new());
         let destinations: Vec<Destination> =
             self.set_after(namespace, "destinations", &changes.destinations, &mut problems).await?;
-        let channels =
+        let channels: Vec<Channel> =
             self.set_after(namespace, "channels", &changes.channels, &mut problems).await?;
         self.set_after::<Sink>(namespace, "sinks", &changes.sinks, &mut problems).await?;
         problems.extend(self.check_channel_people(namespace, changes, &channels).await?);
 
         let (mut policies, mut warnings) = (Findings::default(), Vec::new());
+        let mut new_set = None;
         if let Some(files) = changes.policies.clone() {
             match self.pool().large(move || policy_compiler::compile(&files)).await? {
                 Ok(compiled) => {
@@ -73,9 +75,24 @@ impl Gate {
                         changes,
                         &destinations,
                     ));
+                    new_set = Some(compiled.set);
                 }
                 Err(found) => policies.problems = found,
             }
+        }
+        // Policies that do not compile may be the ones that name a channel's resources.
+        if new_set.is_some() || changes.policies.is_none() {
+            let found = self.before_deciding(|state| {
+                let active = query::policy_set(state, namespace)?;
+                let set = new_set.as_ref().unwrap_or(&*active);
+                let names = destinations.iter().map(|one| one.name.as_str());
+                let (known, mut found) = (KnownResources::new(namespace, set, names), Vec::new());
+                for channel in &channels {
+                    found.extend(channel.unknown_resources(state, namespace, &known)?);
+                }
+                Ok(below("channels", found))
+            });
+            problems.extend(found.await?);
         }
         problems.extend(below("policies", policies.problems));
         warnings.extend(below("policies", policies.warnings));

@@ -6,6 +6,7 @@ pub(crate) mod cluster;
 pub(crate) mod configuration;
 pub(crate) mod freezes;
 mod history;
+pub(crate) mod known_resources;
 pub(crate) mod recovery;
 mod redeclared;
 mod restrictions;

@@ -13,6 +13,7 @@ use types::{Channel, Destination, NamespaceId, Role, destination};
 use yaml_reader::Problem;
 
 use crate::admin::checks::DocumentChecks;
+use crate::admin::known_resources::KnownResources;
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::people::caller::{Caller, CommandReply};
@@ -187,11 +188,13 @@ impl Gate {
         if !problems.is_empty() {
             return Err(T::invalid(problems));
         }
-        if set.iter().any(T::names_people) {
+        if set.iter().any(T::has_references) {
             let read = self.read(Freshness::default(), |state, _| {
-                let mut problems = Vec::new();
+                let (known, mut problems) =
+                    (KnownResources::in_force(state, namespace)?, Vec::new());
                 for document in &set {
                     problems.append(&mut document.unknown_people(state, namespace)?);
+                    problems.extend(document.unknown_resources(state, namespace, &known)?);
                     problems.truncate(POLICY_PROBLEMS_MAX);
                 }
                 if problems.is_empty() { Ok(()) } else { Err(T::invalid(problems)) }
@@ -201,7 +204,7 @@ impl Gate {
         Ok(set)
     }
 
-    /// The documents that can be parsed, and the problems of all, except for unknown people.
+    /// The documents that can be parsed, and the problems of all, except for unknown references.
     pub(super) async fn parsed<T: Setting>(
         &self,
         namespace: NamespaceId,
@@ -266,13 +269,22 @@ pub(crate) trait Setting: Clone + Send + Sync + Sized + 'static {
     fn invalid(problems: Vec<Problem>) -> GateError;
     /// This node's objection to it; takes the namespace's name.
     fn check(&self, checks: &DocumentChecks, namespace: &str) -> Result<(), String>;
-    /// Whether it names groups or principals.
-    fn names_people(&self) -> bool {
+    /// Whether it names groups, principals or resources.
+    fn has_references(&self) -> bool {
         false
     }
-    /// Those of them that the namespace does not have.
+    /// The groups and principals that the namespace does not have.
     fn unknown_people(&self, _: &dyn Read, _: NamespaceId) -> Result<Vec<Problem>, Fault> {
         Ok(Vec::new())
+    }
+    /// The problem that it covers no known resource.
+    fn unknown_resources(
+        &self,
+        _: &dyn Read,
+        _: NamespaceId,
+        _: &KnownResources,
+    ) -> Result<Option<Problem>, Fault> {
+        Ok(None)
     }
     fn name(&self) -> &str;
     fn source(&self) -> &[u8];
@@ -343,8 +355,26 @@ impl Setting for Channel {
         checks.check_channel.as_ref().map_or(Ok(()), |check| check(self))
     }
 
-    fn names_people(&self) -> bool {
-        self.groups.is_some() || self.slack_app().is_some()
+    fn has_references(&self) -> bool {
+        self.groups.is_some() || self.slack_app().is_some() || !self.resources.is_empty()
+    }
+
+    /// A channel keeps the resources that it has, because their intents may have been deleted.
+    fn unknown_resources(
+        &self,
+        state: &dyn Read,
+        namespace: NamespaceId,
+        known: &KnownResources,
+    ) -> Result<Option<Problem>, Fault> {
+        if let Some(head) = Self::head(state, namespace)? {
+            let active = Self::set(state, namespace, head.version)?;
+            if active.iter().any(|one| one.name == self.name && one.resources == self.resources) {
+                return Ok(None);
+            }
+        }
+        Ok(known.find_unknown(state, &self.resources)?.map(|unknown| {
+            documents::problem_in(&self.name, &self.source, "resources", unknown.to_string())
+        }))
     }
 
     /// A misspelled group would silence the channel without a word.

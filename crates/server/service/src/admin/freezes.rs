@@ -4,7 +4,7 @@
 //! what is still running.
 
 use api::field;
-use gate::{FreezeRequest, Freshness};
+use gate::{FreezeRequest, Freshness, KnownResources};
 use http::StatusCode;
 use ledger::forms::freezes::{FreezeRow, Running};
 use ledger::forms::intents::Vote;
@@ -62,12 +62,15 @@ async fn set(call: Authed, Json(body, _): Json<api::FreezeRequest>) -> Answered<
         (Some(row), _) => {
             let min_index = made.answer.index;
             // Only operators of the cluster may use scope `all`, so no namespace is hidden.
-            let seen = call
-                .read_at(Freshness::including(min_index), |state, _, _| running(state, row, None))
-                .await;
+            let seen = call.read_at(Freshness::including(min_index), |state, _, _| {
+                let warning = warning(state, row)?;
+                Ok(api::Freeze { warning, ..with_running(row, &running(state, row, None)?) })
+            });
             // The freeze is in force and settled, so a failed read of its details is no error.
-            let found = seen.map_or_else(|_| (row.running.clone(), true), |(found, _)| found);
-            let body = with_running(row, &found);
+            let body = match seen.await {
+                Ok((body, _)) => body,
+                Err(_) => with_running(row, &(row.running.clone(), true)),
+            };
             let is_new = row.index == made.answer.index;
             let status = if is_new { StatusCode::CREATED } else { StatusCode::OK };
             Ok(Answer::new(status, &body).committed(&made.answer))
@@ -78,6 +81,16 @@ async fn set(call: Authed, Json(body, _): Json<api::FreezeRequest>) -> Answered<
         }
         _ => Err(not_accepted(&made.answer)),
     }
+}
+
+/// A misspelled name stops nothing. The freeze is made anyway, since the name may be a new one.
+fn warning(state: &dyn Read, row: &FreezeRow) -> Result<Option<String>, Problem> {
+    let (FreezeScope::Resource(pattern) | FreezeScope::Destination(pattern)) = &row.scope else {
+        return Ok(None);
+    };
+    let known = KnownResources::in_force(state, row.namespace)?;
+    let unknown = known.find_unknown(state, std::slice::from_ref(pattern))?;
+    Ok(unknown.map(|unknown| format!("the freeze is active, but may stop nothing: {unknown}")))
 }
 
 fn read_freeze(mut fields: Fields, now: LogTime) -> Result<FreezeRequest, Problem> {
@@ -280,6 +293,7 @@ fn view(row: &FreezeRow) -> api::Freeze {
         waiting: Vec::new(),
         waiting_more: false,
         ended: None,
+        warning: None,
     }
 }
 

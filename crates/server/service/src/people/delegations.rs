@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use api::{DelegationRequest, OptionalReason, field};
-use gate::{CommandReply, DelegationTerms, Freshness};
+use gate::{CommandReply, DelegationTerms, Freshness, KnownResources};
 use http::StatusCode;
 use ledger::forms::Reply;
 use ledger::forms::people::DelegationRow;
@@ -60,6 +60,13 @@ async fn create(call: Authed, Json(body, _): Json<DelegationRequest>) -> Answere
         starts_at: read_time(&mut fields, field!(DelegationRequest, starts_at))?,
     };
     fields.nothing_else(&[])?;
+    let unknown = call.read_at(Freshness::default(), |state, reader, _| {
+        let known = KnownResources::in_force(state, reader.namespace)?;
+        Ok(known.find_unknown(state, &terms.resources)?)
+    });
+    if let (Some(unknown), _) = unknown.await? {
+        return Err(Problem::invalid(field!(DelegationRequest, resources), unknown.to_string()));
+    }
     let answer = call.app.gate.delegate(&call.caller, terms, request).await?;
     answered(&call, &answer, StatusCode::CREATED).await
 }

@@ -11,3 +11,4 @@ pub(crate) mod quotas;
 pub(crate) mod settings;
 pub(crate) mod sinks;
 pub(crate) mod trials;
+pub(crate) mod unknown_names;

@@ -20,7 +20,7 @@ kind: webhook
 url: https://hooks.example/in?token=${secret:known_in}
 secret: ${secret:known_sign}
 events: [held, in_doubt]
-resources: [crm.*]
+resources: ['*']
 ";
 /// `crm.*` as clients escape it.
 const CRM_ALL: &str = "/v1/destinations/crm.%2A";
@@ -255,7 +255,7 @@ async fn a_channel_comes_changes_and_goes() {
     let got = api.get("/v1/channels/ops", &api.auditor).await.is(200);
     assert_eq!(got.text("yaml"), OPS);
     assert_eq!(got.body["compiled"]["events"], json!(["held", "in_doubt"]));
-    assert_eq!(got.body["compiled"]["resources"], json!(["crm.*"]));
+    assert_eq!(got.body["compiled"]["resources"], json!(["*"]));
     let changed = put_yaml(&api, "/v1/channels/ops", "2", slack).await.is(200);
     assert_eq!((changed.text("kind"), &changed.body["version"]), ("slack", &json!(3)));
     delete(&api, &api.admin, "/v1/channels/ops").await.is(200);
