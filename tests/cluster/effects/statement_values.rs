@@ -127,6 +127,12 @@ async fn the_rules_judge_the_values_that_the_preview_computes() {
         ("any",     &from_clause("nullif(2, 2)"),                        FIVE),
         ("any",     &from_clause("2"),                                   ALLOWED),
         ("any",     &from_clause("CASE WHEN random() < 2 THEN 2 END"),   UNKNOWN),
+        ("any",     "DELETE FROM fixes WHERE id = 1",                    "2 values"),
+        ("any",     "DELETE FROM contacts WHERE id = 9",                 ALLOWED),
+        ("few",     "DELETE FROM contacts WHERE id = 1",                 "3 values"),
+        ("few",     "DELETE FROM fixes USING contacts c WHERE c.id = 1", ALLOWED),
+        ("price",   "DELETE FROM contacts WHERE id = 1",                 OVER),
+        ("price",   "DELETE FROM fixes WHERE id = 1",                    ALLOWED),
         ("few",     "email = NULL WHERE id <= 2",                        ALLOWED),
         ("few",     "email = NULL WHERE id <= 3",                        "3 values"),
         ("few",     "profile = NULL",                                    FIVE),
@@ -154,7 +160,7 @@ async fn the_rules_judge_the_values_that_the_preview_computes() {
     let mut scene = Scene::new().await;
     for (gate, sql, expected) in cases {
         scene.database.batch_execute(TABLES).await.unwrap();
-        let is_whole = ["INSERT", "UPDATE", "WITH"].iter().any(|verb| sql.starts_with(verb));
+        let is_whole = ["INSERT", "UPDATE", "DELETE", "WITH"].iter().any(|verb| sql.starts_with(verb));
         let sql = if is_whole { sql.to_owned() } else { format!("UPDATE contacts c SET {sql}") };
         let intent = scene.settled(&scene.submit(gate, &sql).await).await;
         let reason = intent["block_reason"].as_str().unwrap_or_default();

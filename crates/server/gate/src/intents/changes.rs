@@ -103,7 +103,7 @@ pub fn statement_changes(preview: &TargetRows, values_max: usize) -> ChangeSumma
     }
     let is_sample = preview.affected() > Some(preview.rows.len() as u64);
     let mut summary = tally.finish(is_sample);
-    if is_sample {
+    if is_sample && operation != Operation::Delete {
         summary.largest_percent = largest_percent(preview);
         summary.fivefold_beyond_sample = fivefold_beyond_sample(preview, &statement.assigned);
     }

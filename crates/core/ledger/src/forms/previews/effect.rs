@@ -52,8 +52,7 @@ pub struct StatementEffect {
     /// `schema.table` of the topmost table of which its own is a partition.
     #[n(7)]
     pub root: Option<String>,
-    /// In the preview of an `INSERT` or an `UPDATE`, the fields in which it replaces values; from
-    /// feature level 18 on.
+    /// In a preview, the fields in which it replaces or deletes values; from feature level 18 on.
     #[cbor(n(8), skip_if = "Option::is_none")]
     pub overwritten: Option<Vec<OverwrittenField>>,
 }

@@ -29,7 +29,8 @@ pub(super) struct Forecast {
 impl Forecast {
     pub(super) async fn read(checked: &Checked<'_>) -> Result<Self, Fault> {
         let RowSource::Table(from) = &checked.rows else {
-            return Ok(Self { comparison: Comparison::read(checked).await?, ..Self::default() });
+            let comparison = Some(Comparison::read(checked).await?);
+            return Ok(Self { comparison, ..Self::default() });
         };
         let (values, has_images) = (shown_values(checked), checked.undoable.obstacle.is_none());
         let (image_bytes, comparison, sample) = pipeline!(
@@ -38,7 +39,11 @@ impl Forecast {
             maybe(values.first().map(|_| sample_rows(checked, &values, from))),
         )
         .await?;
-        Ok(Self { image_bytes: image_bytes.unwrap_or(0), comparison, sample: sample.flatten() })
+        Ok(Self {
+            image_bytes: image_bytes.unwrap_or(0),
+            comparison: Some(comparison),
+            sample: sample.flatten(),
+        })
     }
 
     /// Whether [`Self::read`] tries to take a sample.

@@ -311,8 +311,7 @@ impl<'r> Run<'r> {
         if self.rules.is_empty() {
             return Ok(false);
         }
-        let now = Comparison::read(checked).await?;
-        Ok(now.is_some_and(|now| self.rules.object_to(&now.overwritten)))
+        Ok(self.rules.object_to(&Comparison::read(checked).await?.overwritten))
     }
 
     /// The inner error says why the statement runs without images.

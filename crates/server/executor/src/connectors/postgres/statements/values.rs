@@ -2,6 +2,8 @@
 //!
 //! Invariant: a column whose values cannot be computed is reported as unknown, never as unchanged.
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
 use types::{Operation, OverwrittenField, ValueChanges};
 
@@ -19,7 +21,7 @@ const KEY_CHARS_MAX: usize = 100;
 const VISIBLE: &str = r"'[^\s\u00a0\u00ad\u2000-\u200f\u2028-\u202f\u205f\u2060\u3000\ufeff]'";
 const NUMBER: &str = r"'^-?[0-9]+(\.[0-9]+)?$'";
 
-/// What an `INSERT` or an `UPDATE` does to the values that its table has.
+/// What a statement does to the values that its table has.
 #[derive(Default)]
 pub(super) struct Comparison {
     /// The values of the computed columns that change.
@@ -52,11 +54,10 @@ struct Counted {
 }
 
 impl Comparison {
-    /// It is `None` for a `DELETE`, whose values are not counted.
-    pub(super) async fn read(checked: &Checked<'_>) -> Result<Option<Self>, Fault> {
+    pub(super) async fn read(checked: &Checked<'_>) -> Result<Self, Fault> {
         let outline = checked.outline;
-        if outline.operation == Operation::Delete {
-            return Ok(None);
+        if let (Operation::Delete, RowSource::Table(from)) = (outline.operation, &checked.rows) {
+            return Self::read_deleted(checked, from).await;
         }
         let mut values = new_values(checked);
         let counted = match &checked.rows {
@@ -71,17 +72,48 @@ impl Comparison {
         }
         for assignment in &outline.assignments {
             if !values.iter().any(|value| value.assignment.column == assignment.column) {
-                let column = checked.columns.0.get(&assignment.column);
-                comparison.overwritten.push(OverwrittenField {
-                    path: vec![assignment.column.clone()],
-                    changes: None,
-                    may_have_members: column.is_some_and(|column| {
-                        matches!(column.spelling, Spelling::Jsonb | Spelling::Opaque)
-                    }),
-                });
+                comparison.overwritten.push(whole_column(checked, &assignment.column));
             }
         }
-        Ok(Some(comparison))
+        Ok(comparison)
+    }
+
+    /// A deleted row loses every value. Unlike [`query`], this makes no row for each of them, and
+    /// so stays fast for a wide table.
+    async fn read_deleted(checked: &Checked<'_>, from: &str) -> Result<Self, Fault> {
+        let readable = checked.columns.names(|column| column.may_read);
+        let counts = readable.iter().map(|column| {
+            let column = name(column);
+            format!(
+                "json_build_array(count(*) FILTER (WHERE {column}::text ~ {VISIBLE}), \
+                 count(*) FILTER (WHERE jsonb_typeof(to_jsonb({column})) = 'number') > 0)"
+            )
+        });
+        let (with, counts) = (&checked.outline.with, counts.collect::<Vec<_>>().join(", "));
+        let query = format!("{with} SELECT unnest(ARRAY[{counts}])::text FROM {from}");
+        let rows = checked.optional(&query).await?.unwrap_or_default();
+        let counted: BTreeMap<&str, String> = readable.into_iter().zip(rows).collect();
+        let mut comparison = Self::default();
+        for (key, column) in &checked.columns.0 {
+            let mut field = whole_column(checked, key);
+            let row = counted.get(key.as_str());
+            match row.and_then(|row| serde_json::from_str::<(u64, bool)>(row).ok()) {
+                Some((0, _)) => continue,
+                Some((cleared, has_numbers)) => {
+                    let may_have_numbers = field.may_have_members || column.kind == "money";
+                    comparison.changed += cleared;
+                    field.changes = Some(ValueChanges {
+                        cleared,
+                        emptied_lists: 0,
+                        has_numbers: has_numbers || may_have_numbers,
+                        largest_change_percent: u64::MAX,
+                    });
+                }
+                None => {}
+            }
+            comparison.overwritten.push(field);
+        }
+        Ok(comparison)
     }
 
     fn add(&mut self, values: &[NewValue<'_>], counted: Counted) {
@@ -100,6 +132,14 @@ impl Comparison {
             may_have_members: false,
         });
     }
+}
+
+/// A column whose changes are not known yet.
+fn whole_column(checked: &Checked<'_>, column: &str) -> OverwrittenField {
+    let found = checked.columns.0.get(column);
+    let may_have_members =
+        found.is_some_and(|found| matches!(found.spelling, Spelling::Jsonb | Spelling::Opaque));
+    OverwrittenField { path: vec![column.to_owned()], changes: None, may_have_members }
 }
 
 pub(super) fn new_values<'c>(checked: &'c Checked<'_>) -> Vec<NewValue<'c>> {
