@@ -15,6 +15,7 @@ use ledger::forms::table::Table;
 use ledger::forms::{BatchHeader, Command, Fault, Reply, encode_batch};
 use ledger::query::{self, ClusterMode, Direction, MapState, Read, Visit};
 use ledger::session::Session;
+use serde_json::json;
 use types::codec::{decode, encode};
 use types::limits::TAKE_OVER_ROWS_MAX;
 use types::*;
@@ -180,6 +181,36 @@ fn repeats_are_known_and_what_may_be_one_waits_for_people() {
     scene.node.wait_ms(1);
     assert_eq!(word(&scene.submit(3, 1)), "allowed", "no window of that time is open any more");
     assert_eq!(scene.phase(head.id), "held", "time allows nothing");
+}
+
+#[test]
+fn precaution_stays_in_view_after_a_revision_and_a_change_of_policy() {
+    let safe = Feature::SafeDefaults.level();
+    for (level, expected) in [(safe - 1, 0), (safe, 1)] {
+        let mut scene = Scene::of(true);
+        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(level));
+        restored_cluster(&mut scene);
+        let (held, person) = (accepted(&scene.submit(1, 1)), scene.person);
+        let precautions = |scene: &Scene| {
+            let revision = scene.node.head(held).revision;
+            let content = query::content(&scene.node.state, NS, held, revision).unwrap();
+            content.decision.reasons.iter().filter(|one| one.rule == "unknown_windows").count()
+        };
+        let payload = |lead: u64| json!({ "lead": lead, "records": [{ "id": 0 }] });
+        assert_eq!(word(&scene.node.revise(person, held, &payload(2))), "revision 2");
+        assert_eq!(precautions(&scene), 1, "while the precaution lasts");
+
+        scene.node.wait_ms(WINDOW_MS);
+        assert_eq!(word(&scene.node.revise(person, held, &payload(3))), "revision 3");
+        assert_eq!(precautions(&scene), expected, "revised at level {level}");
+
+        let rules = "[{require_approval: always}, {require_approvals: 3}]";
+        let gates = format!("gates: [{{name: calls, resource: phone, policies: {rules}}}]");
+        scene.node.apply_policies(&[("gates.yaml", &gates)]);
+        let seen = Some(scene.node.head(held).approval.digest);
+        assert!(matches!(scene.node.approve(person, held, seen), Reply::PolicyChanged { .. }));
+        assert_eq!(precautions(&scene), expected, "judged again at level {level}");
+    }
 }
 
 #[test]

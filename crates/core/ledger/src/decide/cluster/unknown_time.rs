@@ -71,14 +71,28 @@ pub(crate) fn with_warning(mut decision: Decision, gap: Gap, restored_at: LogTim
 }
 
 /// Carries that warning over to a new judgement of the same intent.
-pub(crate) fn keep_warning(earlier: &Decision, judged: &mut Judged) {
+fn keep_warning(earlier: &Decision, judged: &mut Judged) {
     if let Some(reason) = earlier.restore_warning() {
         judged.outcome = judged.outcome.max(Outcome::Hold);
         put_first(reason.clone(), &mut judged.reasons);
     }
 }
 
-/// Carries the reason of the precaution over to a judgement that no reviewer has asked for.
+/// Carries that warning and the precaution over to a new round of approvals.
+pub(crate) fn keep_reasons(
+    ledger: &impl Read,
+    earlier: &Decision,
+    judged: &mut Judged,
+) -> Result<(), Fault> {
+    let is_missing = judged.reasons.iter().all(|one| one.rule != UNKNOWN_WINDOWS);
+    if is_missing && state::has_feature(ledger, Feature::SafeDefaults)? {
+        keep_precaution(earlier, judged);
+    }
+    keep_warning(earlier, judged);
+    Ok(())
+}
+
+/// Carries the reason of the precaution over to a new judgement of the same intent.
 pub(crate) fn keep_precaution(earlier: &Decision, judged: &mut Judged) {
     if let Some(reason) = earlier.reasons.iter().find(|one| one.rule == UNKNOWN_WINDOWS) {
         put_first(reason.clone(), &mut judged.reasons);

@@ -19,7 +19,7 @@ use self::Occasion::{
     Claim, Forecast, Preview, Retry, Revision, Simulation, Submit, Trial, UndoStep, Vote,
 };
 use self::history::{History, HistoryView};
-use crate::decide::cluster::unknown_time::{keep_warning, take_precaution};
+use crate::decide::cluster::unknown_time::{keep_reasons, take_precaution};
 use crate::decide::intents::agent_scope::ScopeCheck;
 use crate::decide::intents::exclusions::replace_rule;
 use crate::decide::intents::judge::Judged;
@@ -189,7 +189,7 @@ impl<R: Read> Steps<'_, R> {
             }
             Revision { earlier, .. } => {
                 take_precaution(context, set, None, None, judged)?;
-                keep_warning(earlier, judged);
+                keep_reasons(context.ledger, earlier, judged)?;
             }
             Preview { held, .. } | Retry { held, .. } => {
                 take_precaution(context, set, Some(held), None, judged)?;

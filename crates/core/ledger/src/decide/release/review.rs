@@ -192,7 +192,7 @@ impl<'r, R: Read> Review<'r, R> {
     ) -> Result<Transition, Fault> {
         let Context { ledger, namespace, .. } = *self.context;
         let (head, earlier) = (self.head, &self.content.decision);
-        unknown_time::keep_warning(earlier, &mut judged);
+        unknown_time::keep_reasons(ledger, earlier, &mut judged)?;
         // The new decision has the same rows in view.
         let mut decision =
             Decision { destination: self.destination, rows: earlier.rows, ..judged.decision(None) };
