@@ -48,6 +48,8 @@ pub struct Inputs<'a> {
     pub now: LogTime,
     /// The time of this judgement, if it is later than the submit.
     pub write_time: Option<LogTime>,
+    /// Whether a destination serves its resource.
+    pub has_destination: bool,
     /// The destination at which the gate can read the intent's records.
     pub target: Option<&'a str>,
     /// Whether the preview at that destination has found that the write cannot be undone.

@@ -198,8 +198,7 @@ impl Engine {
         let inspection = self.declared_resources.inspect(&self.set, subject, resembles);
         let (meanings, fits) = (inspection.meanings.as_ref(), !inspection.is_misfit());
         let (view, proposal) = (View::with_meanings(subject, meanings), subject.proposal);
-        let sent = subject.metadata.and_then(|metadata| metadata.get("environment"));
-        let sent = sent.and_then(Value::as_str);
+        let (sent, environment_fault) = self.sent_environment(subject, declared, coverage);
         let environment = declared.or(sent);
         let declared =
             |scope: &ScopeRef| Some((*scope, view.as_declared(self.set.records(*scope)?)));
@@ -256,7 +255,7 @@ impl Engine {
             trigger_unmatched: coverage.trigger_unmatched,
             policy_missing,
             risk: risk::score(proposal, counting),
-            payload_fault: view.texts.fault.clone(),
+            payload_fault: view.texts.fault.clone().or(environment_fault),
             profile_fault: profiles::fault(proposal, subject.metadata, &required),
             wants_rows,
             findings,
@@ -275,6 +274,30 @@ impl Engine {
             misspellings: selection.misspellings,
             why_unmapped: selection.why_unmapped,
         }
+    }
+
+    /// The environment in the agent's metadata, which a destination without one does not accept.
+    /// If it has rules of its own, these may be stricter, so the second value holds the intent.
+    fn sent_environment<'a>(
+        &self,
+        subject: &Subject<'a>,
+        declared: Option<&str>,
+        coverage: &Coverage,
+    ) -> (Option<&'a str>, Option<String>) {
+        let sent = subject.metadata.and_then(|metadata| metadata.get("environment"));
+        let sent = sent.and_then(Value::as_str);
+        if declared.is_some() || !subject.inputs.has_destination {
+            return (sent, None);
+        }
+        let mut in_force = coverage.scopes.iter().filter_map(|scope| self.in_force(*scope, sent));
+        let has_rules = in_force.any(|rules| rules.environment.is_some());
+        let fault = sent.filter(|_| has_rules).map(|name| {
+            format!(
+                "its metadata asks for the rules of `{name}`, but its destination names no \
+                 environment; set `environment` in the destination"
+            )
+        });
+        (None, fault)
     }
 
     /// Combines the digests of the scopes that were selected.

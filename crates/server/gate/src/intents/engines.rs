@@ -187,7 +187,8 @@ impl InForce {
         };
         let found = self.serving(resource).or_else(of_resembled);
         let target = found.filter(|found| found.reads_rows()).map(|found| found.name.as_str());
-        let placed = Subject { inputs: Inputs { target, ..subject.inputs }, ..*subject };
+        let inputs = Inputs { has_destination: found.is_some(), target, ..subject.inputs };
+        let placed = Subject { inputs, ..*subject };
         (placed, found.and_then(|found| found.environment.as_deref()))
     }
 }

@@ -233,6 +233,7 @@ impl Material {
                 answers,
                 submitted: self.submitted.as_deref(),
                 write_time: self.write_time,
+                has_destination: false,
                 target: None,
                 is_irreversible: self.is_irreversible,
                 overwritten: self.overwritten.as_deref(),

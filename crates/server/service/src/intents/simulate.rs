@@ -261,7 +261,15 @@ fn facts(trial: &Trial, rules: &Rules, answers: &[LookupAnswer]) -> Facts {
         payload,
         metadata: metadata.as_ref(),
         has_rows: false,
-        inputs: Inputs { now: trial.now, agent, context, answers, target, ..Inputs::default() },
+        inputs: Inputs {
+            now: trial.now,
+            agent,
+            context,
+            answers,
+            has_destination: destination.is_some(),
+            target,
+            ..Inputs::default()
+        },
     };
     rules.engine.facts_in(&subject, destination.and_then(|found| found.environment.as_deref()))
 }

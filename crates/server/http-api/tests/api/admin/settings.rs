@@ -147,6 +147,30 @@ environments:
 }
 
 #[tokio::test]
+async fn only_a_destination_names_its_environment() {
+    let policy = "require_approval_over: 10\nenvironments: {staging: {require_approval_over: 99}}";
+    let api = TestApi::policed(&[("basic", policy)]).await;
+    let path = format!("/v1/destinations/{}", basic(1)["destination"].as_str().unwrap());
+    for (destination, records, expected) in [
+        (None, 50, "approved"),
+        (Some("kind: worker"), 51, "pending_approval"),
+        (Some("kind: worker"), 5, "pending_approval"),
+        (Some("kind: worker\nenvironment: staging"), 52, "approved"),
+    ] {
+        if let Some(yaml) = destination {
+            assert!(put_yaml(&api, &path, "", yaml).await.status < 300);
+        }
+        let mut body = basic(records);
+        body["metadata"] = json!({"environment": "staging"});
+        let tried = api.post("/v1/policies/simulate", &api.agent, body.clone()).await.is(200);
+        let real = api.post("/v1/intents", &api.agent, body).await.is(200);
+        assert_eq!((tried.text("status"), real.text("status")), (expected, expected));
+        let has_advice = tried.body.to_string().contains("set `environment` in the destination");
+        assert_eq!(has_advice, expected != "approved", "{}", tried.body);
+    }
+}
+
+#[tokio::test]
 async fn a_destination_comes_changes_and_goes() {
     let api = TestApi::open().await;
     let none = api.get("/v1/destinations", &api.auditor).await.is(200);
