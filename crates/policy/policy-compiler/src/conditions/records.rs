@@ -6,7 +6,10 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use payloads::reading::names::Name;
 use payloads::reading::sent::Originals;
+use payloads::text::amount::Amount;
+use payloads::text::decimal::Decimal;
 use payloads::text::path::Path;
 use payloads::{Content, View};
 use serde_json::Value;
@@ -63,20 +66,29 @@ pub(super) fn visit(
 }
 
 /// Refuses a record that lacks a field and has it further down. `has(record.amount)` is false for
-/// such a record, and the rule would pass over the amount.
+/// such a record, and the rule would pass over the amount. Nor may a number hide a larger one.
 pub(super) fn check_nothing_hidden(
     record: &Value,
     fields: &BTreeSet<String>,
 ) -> Result<(), String> {
     let Value::Object(members) = record else { return Ok(()) };
-    for field in fields.iter().filter(|field| expression::member(members, field).is_none()) {
+    for field in fields {
         // The expression looks into the members that it names, and `before` is not written.
         let mut others =
             members.iter().filter(|(name, _)| *name != "before" && !fields.contains(*name));
-        if others.any(|(_, member)| has_field(member, field)) {
-            return Err(format!(
-                "`record.{field}` is missing, but the record has a `{field}` further down"
-            ));
+        let Some(own) = expression::member(members, field) else {
+            if others.any(|(_, member)| has_field(member, field)) {
+                return Err(format!(
+                    "`record.{field}` is missing, but the record has a `{field}` further down"
+                ));
+            }
+            continue;
+        };
+        if let Some(amount) = Amount::from_value(own)
+            && others.any(|(_, member)| has_larger(member, field, &amount.number))
+            && !Name::of(field).is_any_id()
+        {
+            return Err(format!("`record.{field}` hides a larger `{field}` further down"));
         }
     }
     Ok(())
@@ -94,6 +106,14 @@ fn has_field(value: &Value, field: &str) -> bool {
         }
         _ => false,
     }
+}
+
+/// It does not look into lists, whose items may be records that are evaluated themselves.
+fn has_larger(value: &Value, field: &str, than: &Decimal) -> bool {
+    let Value::Object(members) = value else { return false };
+    let amount = members.get(field).and_then(Amount::from_value);
+    amount.is_some_and(|amount| amount.number > *than)
+        || members.values().any(|member| has_larger(member, field, than))
 }
 
 /// Refuses a record that has one value for a field and sets another.

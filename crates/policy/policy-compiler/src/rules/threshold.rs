@@ -216,7 +216,7 @@ mod tests {
             ("{\"n\":\"3\"}", None, Hold, OWN),
             ("{\"n\":[1,2,3]}", None, Hold, OWN),
             ("{\"n\":2,\"x\":[{},{},{}]}", Some(2), Allow, ""),
-            ("{\"n\":[1,2]}", Some(1), Hold, "Record count 1 is below the 2 at 'n'"),
+            ("{\"n\":[1,1]}", Some(1), Hold, "Record count 1 is below the 2 at 'n'"),
             ("{\"n\":2}", Some(1), Allow, ""),
             ("{\"n\":2}", Some(3), Hold, EXCEEDS),
             ("{\"n\":-2}", None, Hold, "'n' is -2, which is neither a count nor an amount"),

@@ -68,6 +68,8 @@ fn a_field_is_not_passed_over_because_it_stands_elsewhere() {
         (r#"{"id": 1, "set": {"note": 1}, "before": {"mg": 500}}"#, Allow, ""),
         (r#"{"mg": 500, "items": [{"mg": 1}, {"mg": 1}]}"#, Block, "No."),
         (r#"{"id": 1, "fields": {"mg": 500}}"#, Hold, "has a `mg` further down"),
+        (r#"{"id": 1, "mg": 1, "dose": {"mg": 500}}"#, Hold, "hides a larger `mg`"),
+        (r#"{"id": 1, "mg": 50, "dose": {"mg": 5}}"#, Allow, ""),
         (r#"{"id": 1, "mg": 500, "set": {"mg": 1}}"#, Hold, "differs from `record.set.mg`"),
         (r#"{"mg": 5, "patient_ids": [1, 2]}"#, Hold, "the call's own fields are in `payload`"),
     ];

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use expression::Number;
 use payloads::reading::fields::{self, FieldValue, plain};
+use payloads::reading::names::Name;
 use payloads::text::amount::{Amount, Currencies};
 use payloads::text::decimal::Decimal;
 use payloads::text::{excerpt, path};
@@ -38,6 +39,7 @@ pub(super) fn of_count_path(
 ) -> Result<Finding, String> {
     let (own, others) = values(view, path)?;
     let measure = |value: &Value| Measure::from_value(plain(value), path);
+    let listed = listed_amounts(others.iter().copied().chain(own), path);
     let mut measures = others.into_iter().map(measure).collect::<Result<Vec<_>, _>>()?;
     if measures.len() > 1 {
         let total = Measure::total(&measures);
@@ -46,7 +48,18 @@ pub(super) fn of_count_path(
     measures.extend(own.map(measure).transpose()?);
     let largest = measures.into_iter().max_by(|one, other| one.number.cmp(&other.number));
     let Measure { number, shown, is_list } = largest.ok_or_else(|| missing(path))?;
-    let is_above = Decimal::parse(&threshold.shown()).is_none_or(|limit| number > limit);
+    let limit = Decimal::parse(&threshold.shown());
+    let is_over_limit = |value: &Decimal| limit.as_ref().is_none_or(|limit| value > limit);
+    let is_above = is_over_limit(&number);
+    let is_unclear = !listed.is_empty()
+        && Measure::total(&listed).is_none_or(|total| is_over_limit(&total.number));
+    if is_unclear && !is_above {
+        return Err(format!(
+            "'{path}' lists numbers that exceed auto-approve threshold ({}) if they are amounts; \
+             to count them instead, write `records` in place of `count` in the rule",
+            threshold.shown()
+        ));
+    }
     match number.whole_text().and_then(|digits| digits.parse().ok()) {
         Some(count) if named => Ok(Finding::Count(count)),
         _ if is_above => Err(exceeds(threshold, path, &shown)),
@@ -82,6 +95,17 @@ fn values<'v>(
     seen.extend(own.map(|own| core::ptr::from_ref(plain(own))));
     others.retain(|value| seen.insert(core::ptr::from_ref(plain(value))));
     Ok((own, others))
+}
+
+/// The items of lists that may be amounts, which ids and phone numbers are not.
+fn listed_amounts<'v>(values: impl Iterator<Item = &'v Value>, path: &str) -> Vec<Measure> {
+    if Name::of(path.rsplit('.').next().unwrap_or(path)).is_any_id() {
+        return Vec::new();
+    }
+    let is_phone = |item: &Value| item.as_str().is_some_and(|text| text.starts_with('+'));
+    let items = values.filter_map(|value| plain(value).as_array()).flatten();
+    let items = items.filter(|item| !item.is_array() && !is_phone(item));
+    items.filter_map(|item| Measure::from_value(item, path).ok()).collect()
 }
 
 fn missing(path: &str) -> String {
@@ -163,6 +187,23 @@ mod tests {
                 outcome,
                 "{inner}"
             );
+        }
+    }
+
+    #[test]
+    fn a_list_does_not_hide_an_amount() {
+        for (setting, payload, outcome) in [
+            ("count: amount", r#"{"amount":[9000]}"#, Hold),
+            ("count: amount", r#"{"amount":["9000"]}"#, Hold),
+            ("count: amount", r#"{"amount":[300,300]}"#, Hold),
+            ("count: amount", r#"{"amount":[200,300]}"#, Allow),
+            ("count: to", r#"{"to":["+15550100","ann@a.example"]}"#, Allow),
+            ("count: user_ids", r#"{"user_ids":[9000]}"#, Allow),
+            ("count: users", r#"{"users":[9000]}"#, Hold),
+            ("records: users", r#"{"users":[9000]}"#, Allow),
+        ] {
+            let engine = gate(&format!("{{require_approval_over: {{over: 500, {setting}}}}}"));
+            assert_eq!(Ask::to("r").json(payload).judged(&engine).outcome, outcome, "{payload}");
         }
     }
 
