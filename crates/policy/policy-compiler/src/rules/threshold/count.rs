@@ -97,9 +97,10 @@ fn values<'v>(
     Ok((own, others))
 }
 
-/// The items of lists that may be amounts, which ids and phone numbers are not.
+/// The items of lists that may be amounts, which records, ids and phone numbers are not.
 fn listed_amounts<'v>(values: impl Iterator<Item = &'v Value>, path: &str) -> Vec<Measure> {
-    if Name::of(path.rsplit('.').next().unwrap_or(path)).is_any_id() {
+    let name = Name::of(path.rsplit('.').next().unwrap_or(path));
+    if name.is_records() || name.is_any_id() {
         return Vec::new();
     }
     let is_phone = |item: &Value| item.as_str().is_some_and(|text| text.starts_with('+'));
@@ -199,8 +200,8 @@ mod tests {
             ("count: amount", r#"{"amount":[200,300]}"#, Allow),
             ("count: to", r#"{"to":["+15550100","ann@a.example"]}"#, Allow),
             ("count: user_ids", r#"{"user_ids":[9000]}"#, Allow),
-            ("count: users", r#"{"users":[9000]}"#, Hold),
-            ("records: users", r#"{"users":[9000]}"#, Allow),
+            ("count: winners", r#"{"winners":[9000]}"#, Hold),
+            ("records: winners", r#"{"winners":[9000]}"#, Allow),
         ] {
             let engine = gate(&format!("{{require_approval_over: {{over: 500, {setting}}}}}"));
             assert_eq!(Ask::to("r").json(payload).judged(&engine).outcome, outcome, "{payload}");

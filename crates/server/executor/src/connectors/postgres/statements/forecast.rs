@@ -21,7 +21,7 @@ const FIELD_BYTES: usize = 8;
 #[derive(Default)]
 pub(super) struct Forecast {
     image_bytes: u64,
-    comparison: Option<Comparison>,
+    comparison: Comparison,
     /// A sample of an update's rows with their new values, if those can be computed.
     pub(super) sample: Option<Vec<TargetRow>>,
 }
@@ -29,8 +29,7 @@ pub(super) struct Forecast {
 impl Forecast {
     pub(super) async fn read(checked: &Checked<'_>) -> Result<Self, Fault> {
         let RowSource::Table(from) = &checked.rows else {
-            let comparison = Some(Comparison::read(checked).await?);
-            return Ok(Self { comparison, ..Self::default() });
+            return Ok(Self { comparison: Comparison::read(checked).await?, ..Self::default() });
         };
         let (values, has_images) = (shown_values(checked), checked.undoable.obstacle.is_none());
         let (image_bytes, comparison, sample) = pipeline!(
@@ -39,11 +38,7 @@ impl Forecast {
             maybe(values.first().map(|_| sample_rows(checked, &values, from))),
         )
         .await?;
-        Ok(Self {
-            image_bytes: image_bytes.unwrap_or(0),
-            comparison: Some(comparison),
-            sample: sample.flatten(),
-        })
+        Ok(Self { image_bytes: image_bytes.unwrap_or(0), comparison, sample: sample.flatten() })
     }
 
     /// Whether [`Self::read`] tries to take a sample.
@@ -62,13 +57,12 @@ impl Forecast {
         let undoable = &checked.undoable;
         let mut effect = undoable.effect.clone();
         effect.rows = rows;
-        if let Some(Comparison { changed, overwritten }) = &self.comparison {
-            // Without rows, even a column that cannot be computed keeps its values.
-            let overwritten = if rows == 0 { &[] } else { &overwritten[..] };
-            let cleared = overwritten.iter().filter_map(|field| Some(field.changes?.cleared));
-            (effect.changed_fields, effect.cleared_fields) = (*changed, cleared.sum());
-            effect.overwritten = Some(overwritten.to_vec());
-        }
+        let Comparison { changed, overwritten } = &self.comparison;
+        // Without rows, even a column that cannot be computed keeps its values.
+        let overwritten = if rows == 0 { &[] } else { &overwritten[..] };
+        let cleared = overwritten.iter().filter_map(|field| Some(field.changes?.cleared));
+        (effect.changed_fields, effect.cleared_fields) = (*changed, cleared.sum());
+        effect.overwritten = Some(overwritten.to_vec());
         let is_too_large = rows > RECORDS_MAX || self.image_bytes > ROWS_BYTES_MAX as u64;
         let obstacle =
             undoable.obstacle.clone().or(undoable.changes_key.then(|| CHANGES_KEY.into()));

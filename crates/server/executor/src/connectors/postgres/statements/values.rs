@@ -82,14 +82,17 @@ impl Comparison {
     /// so stays fast for a wide table.
     async fn read_deleted(checked: &Checked<'_>, from: &str) -> Result<Self, Fault> {
         let readable = checked.columns.names(|column| column.may_read);
-        let counts = readable.iter().map(|column| {
-            let column = name(column);
-            format!(
-                "json_build_array(count(*) FILTER (WHERE {column}::text ~ {VISIBLE}), \
+        let counts: Vec<_> = readable
+            .iter()
+            .map(|column| {
+                let column = name(column);
+                format!(
+                    "json_build_array(count(*) FILTER (WHERE {column}::text ~ {VISIBLE}), \
                  count(*) FILTER (WHERE jsonb_typeof(to_jsonb({column})) = 'number') > 0)"
-            )
-        });
-        let (with, counts) = (&checked.outline.with, counts.collect::<Vec<_>>().join(", "));
+                )
+            })
+            .collect();
+        let (with, counts) = (&checked.outline.with, counts.join(", "));
         let query = format!("{with} SELECT unnest(ARRAY[{counts}])::text FROM {from}");
         let rows = checked.optional(&query).await?.unwrap_or_default();
         let counted: BTreeMap<&str, String> = readable.into_iter().zip(rows).collect();
