@@ -129,7 +129,7 @@ async fn the_rules_judge_the_values_that_the_preview_computes() {
         ("any",     &from_clause("CASE WHEN random() < 2 THEN 2 END"),   UNKNOWN),
         ("any",     "DELETE FROM fixes WHERE id = 1",                    "2 values"),
         ("any",     "DELETE FROM contacts WHERE id = 9",                 ALLOWED),
-        ("few",     "DELETE FROM contacts WHERE id = 1",                 "3 values"),
+        ("few",     "DELETE FROM contacts WHERE id <= 3",                "would be cleared"),
         ("few",     "DELETE FROM fixes USING contacts c WHERE c.id = 1", ALLOWED),
         ("price",   "DELETE FROM contacts WHERE id = 1",                 OVER),
         ("price",   "DELETE FROM fixes WHERE id = 1",                    ALLOWED),
@@ -160,7 +160,8 @@ async fn the_rules_judge_the_values_that_the_preview_computes() {
     let mut scene = Scene::new().await;
     for (gate, sql, expected) in cases {
         scene.database.batch_execute(TABLES).await.unwrap();
-        let is_whole = ["INSERT", "UPDATE", "DELETE", "WITH"].iter().any(|verb| sql.starts_with(verb));
+        let verbs = ["INSERT", "UPDATE", "DELETE", "WITH"];
+        let is_whole = verbs.iter().any(|verb| sql.starts_with(verb));
         let sql = if is_whole { sql.to_owned() } else { format!("UPDATE contacts c SET {sql}") };
         let intent = scene.settled(&scene.submit(gate, &sql).await).await;
         let reason = intent["block_reason"].as_str().unwrap_or_default();

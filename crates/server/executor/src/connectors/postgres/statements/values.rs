@@ -88,7 +88,7 @@ impl Comparison {
                 let column = name(column);
                 format!(
                     "json_build_array(count(*) FILTER (WHERE {column}::text ~ {VISIBLE}), \
-                 count(*) FILTER (WHERE jsonb_typeof(to_jsonb({column})) = 'number') > 0)"
+                     count(*) FILTER (WHERE jsonb_typeof(to_jsonb({column})) = 'number') > 0)"
                 )
             })
             .collect();
