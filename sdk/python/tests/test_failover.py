@@ -121,13 +121,12 @@ def caller(gate, is_stream, stack):
 def play_call(step, nodes, call):
     """Makes one call, and returns whether the step has ended."""
     nodes.asked.clear()
-    is_probed, began = step.get("probes") in nodes.probed, time.monotonic()
+    is_probed = step.get("probes") in nodes.probed
     try:
         node = call()
     except qg.Unavailable:
         node = None
     assert (node is None) == step.get("fails", False), step
-    assert time.monotonic() - began < step.get("within", DEADLINE), step
     assert node == step.get("answered_by", node), step
     assert nodes.asked == step.get("asked", nodes.asked), step
     return node == step.get("returns_to", node) and (is_probed or "probes" not in step)

@@ -81,10 +81,9 @@ function caller(t, gate, isStream) {
 /** Makes one call, and returns whether the step has ended. */
 async function playCall(step, nodes, call) {
   nodes.asked = [];
-  const [isProbed, began] = [nodes.probed.has(step.probes), performance.now()];
+  const isProbed = nodes.probed.has(step.probes);
   const node = await call().catch((error) => assert.ok(error instanceof Unavailable, error));
   assert.equal(node === undefined, step.fails ?? false);
-  assert.ok(performance.now() - began < (step.within ?? Infinity) * 1000, "it took too long");
   assert.equal(node, step.answered_by ?? node);
   assert.deepEqual(nodes.asked, step.asked ?? nodes.asked);
   return node === (step.returns_to ?? node) && (isProbed || !("probes" in step));

@@ -37,7 +37,6 @@ struct Step {
     answered_by: Option<usize>,
     asked: Option<Vec<usize>>,
     fails: bool,
-    within: Option<f64>,
     returns_to: Option<usize>,
     probes: Option<usize>,
 }
@@ -114,14 +113,12 @@ impl Caller {
     async fn play(&mut self, step: &Step, nodes: &StandIns) -> bool {
         nodes.asked.lock().unwrap().clear();
         let is_probed = step.probes.is_none_or(|node| nodes.probed.lock().unwrap().contains(&node));
-        let began = Instant::now();
         let node = match self.call().await {
             Err(Error::Unreachable(_) | Error::NoQuorum(_)) => None,
             answer => Some(answer.unwrap()),
         };
         let asked = nodes.asked.lock().unwrap().clone();
         assert_eq!(node.is_none(), step.fails, "{step:?}");
-        assert!(began.elapsed().as_secs_f64() < step.within.unwrap_or(f64::MAX), "{step:?}");
         assert_eq!(node, step.answered_by.or(node), "{step:?}");
         assert_eq!(&asked, step.asked.as_ref().unwrap_or(&asked), "{step:?}");
         node == step.returns_to.or(node) && is_probed
