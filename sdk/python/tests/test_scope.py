@@ -2,6 +2,8 @@
 
 import contextvars
 import functools
+import os
+import subprocess
 from contextlib import suppress
 
 import pytest
@@ -168,6 +170,30 @@ def test_a_released_key_is_found_behind_any_number_of_intents(real, released):
         billing.guarded(real.agent, "allow.r", key="k", scope="globex")("A-1")
     billing.guarded(real.agent, "allow.r", key="k2", scope="globex")("A-1")
     assert billing.paid == ["A-1"] * 2
+
+
+@latest_release
+def test_a_renewed_standing_approval_covers_calls_with_a_stated_scope(real, released):
+    def approve_standing():
+        [sample] = real.held()
+        create = [os.environ.get("QGATE_BIN", "qgate"), "standing", "create", sample.id]
+        create += ["--digest", sample.approval_digest, "--max-intents", "9", "--for", "1h"]
+        env = os.environ | real.env | {"QGATE_API_KEY": real.keys["reviewer"]}
+        subprocess.run(create, env=env, check=True)
+        real.reviewer.approve(sample.id)
+
+    billing = Billing()
+    older = billing.guarded(released.Gate(real.endpoints, real.keys["agent"]), "hold.r")
+    for pay, held in [
+        (older, released.Held),
+        (billing.guarded(real.agent, "hold.r", scope="eu"), qg.Held),
+    ]:
+        with pytest.raises(held):
+            pay(f"A-{len(billing.paid)}")
+        approve_standing()
+        for _ in range(2):
+            pay(f"A-{len(billing.paid)}")
+    assert billing.paid == ["A-0", "A-1", "A-2", "A-3"]
 
 
 def test_a_scope_can_be_added_once_the_open_call_is_cancelled(gate):
