@@ -22,6 +22,7 @@ pub use self::folder::Folder;
 use self::plan::{Plan, Step};
 use self::report::{Kind, Report};
 use crate::doctor;
+use crate::policy::losses::{APPLY_AGAIN, Confirmed};
 
 /// Bring groups, destinations, channels, sinks and policies to the state of a folder.
 #[derive(Debug, Args)]
@@ -39,12 +40,8 @@ pub(crate) struct ApplyArgs {
     /// Check the folder and show its difference from the gate, but change nothing
     #[arg(long)]
     dry_run: bool,
-    /// Delete what has no file in its subfolder. Nothing is deleted for a missing subfolder
-    #[arg(long)]
-    prune: bool,
-    /// Accept edits that forget dedup windows, budgets or other counts, or that shorten retention
-    #[arg(long)]
-    allow_forgetting: bool,
+    #[command(flatten)]
+    confirmed: Confirmed,
     /// Leave members who do not exist yet out of their groups, and accept rules that the groups
     /// then cannot meet. Such rules hold their intents until you apply the folder again
     #[arg(long)]
@@ -68,7 +65,8 @@ pub struct ApplyOptions {
 
 /// Runs `qgate apply`.
 pub(crate) async fn run(global: &Global, args: ApplyArgs) -> Outcome {
-    let ApplyArgs { directory, dry_run, prune, allow_forgetting, allow_missing_members } = args;
+    let ApplyArgs { directory, dry_run, confirmed, allow_missing_members } = args;
+    let Confirmed { prune, allow_forgetting } = confirmed;
     let options = ApplyOptions {
         dry_run,
         prune,
@@ -120,7 +118,7 @@ async fn apply(
     if !report.problems.is_empty() {
         let (count, place) = (report.problems.len(), folder.directory.display());
         let what = harmless(&format!("{count} problem(s) in {place}; nothing was changed"));
-        return Err(Failure::refused(what).next("correct the lines above, then apply it again"));
+        return Err(Failure::refused(what).next(APPLY_AGAIN));
     }
     report.begin(steps.iter().flat_map(|step| step.changes.iter().cloned()).collect());
     if options.dry_run {

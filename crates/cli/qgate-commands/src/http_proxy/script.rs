@@ -3,6 +3,7 @@
 //! Invariant: the program keeps its standard streams, and inherits no key of the gate or of a
 //! service. The exit code is 0 for a job only if the ledger has it as finished.
 
+use std::env;
 use std::ffi::OsString;
 use std::os::unix::process::ExitStatusExt as _;
 use std::pin::pin;
@@ -33,13 +34,10 @@ pub(super) fn program(
     variables: Vec<(&str, String)>,
 ) -> Command {
     let (program, arguments) = (words[0].clone(), words[1..].to_vec());
-    let child = ChildCommand { program, arguments, hidden: Vec::new() };
-    let (mut program, secrets) = (child.command(), config.secret_variables());
-    for (name, _) in child.environment() {
-        if secrets.iter().any(|secret| name == **secret) {
-            program.env(name, PLACEHOLDER);
-        }
-    }
+    let mut program = ChildCommand { program, arguments, hidden: Vec::new() }.command();
+    let is_inherited = |name: &String| !name.starts_with("QGATE_") && env::var_os(name).is_some();
+    let secrets = config.secret_variables().into_iter().filter(is_inherited);
+    program.envs(secrets.map(|name| (name, PLACEHOLDER)));
     program.envs(variables);
     program
 }

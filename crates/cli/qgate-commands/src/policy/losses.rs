@@ -2,15 +2,23 @@
 //!
 //! Promise: neither removes a policy, or lets the gate forget anything, without its option.
 
+use clap::Args;
 use qgate_terminal::shell;
 use yaml_reader::Problem;
 
 use crate::policy::sources::{Sources, problem_at_top};
 
+/// The advice after a refusal.
+pub(crate) const APPLY_AGAIN: &str = "correct the lines above, then apply it again";
+
 /// What the user has confirmed.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Args)]
 pub(crate) struct Confirmed {
+    /// Delete what has no file in its directory. Nothing is deleted for a missing directory
+    #[arg(long)]
     pub(crate) prune: bool,
+    /// Accept edits that forget dedup windows, budgets or other counts, or that shorten retention
+    #[arg(long)]
     pub(crate) allow_forgetting: bool,
 }
 

@@ -25,7 +25,7 @@ use yaml_reader::Problem;
 
 use crate::policy::init::InitArgs;
 use crate::policy::lint::LintArgs;
-use crate::policy::losses::Confirmed;
+use crate::policy::losses::{APPLY_AGAIN, Confirmed};
 use crate::policy::simulate::SimulateArgs;
 use crate::policy::sources::{Sources, shown};
 use crate::policy::testing::TestArgs;
@@ -81,23 +81,18 @@ pub(crate) struct ApplyArgs {
     /// stop, and what it would have changed for the last 10,000 intents of the past week
     #[arg(long)]
     dry_run: bool,
-    /// Remove the active policies that have no file in the directory
-    #[arg(long)]
-    prune: bool,
-    /// Accept edits that forget dedup windows, budgets or other counts, or that shorten retention
-    #[arg(long)]
-    allow_forgetting: bool,
+    #[command(flatten)]
+    confirmed: Confirmed,
 }
 
 impl ApplyArgs {
     /// Refuses what the options do not confirm.
     fn check_losses(&self, sources: &Sources, active: &[String], losses: &[String]) -> Outcome {
-        let confirmed = Confirmed { prune: self.prune, allow_forgetting: self.allow_forgetting };
-        let problems = confirmed.problems(sources, active, losses);
+        let problems = self.confirmed.problems(sources, active, losses);
         if problems.is_empty() {
             return Ok(Exit::Done);
         }
-        Err(refusal(sources, &problems).next("correct the lines above, then apply it again"))
+        Err(refusal(sources, &problems).next(APPLY_AGAIN))
     }
 }
 

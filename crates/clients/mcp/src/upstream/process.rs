@@ -72,7 +72,7 @@ impl ChildCommand {
     }
 
     /// The variables that it inherits.
-    pub fn environment(&self) -> impl Iterator<Item = (OsString, OsString)> {
+    pub(crate) fn environment(&self) -> impl Iterator<Item = (OsString, OsString)> {
         std::env::vars_os().filter(|(name, _)| {
             let name = name.to_string_lossy();
             !name.starts_with("QGATE_") && !self.hidden.iter().any(|hidden| *hidden == name)

@@ -11,6 +11,7 @@ use policy_compiler::Compiled;
 use types::{AgentId, AgentStatus, KeyId, NamespaceId, Role};
 use yaml_reader::Problem;
 
+use crate::admin::warnings::lookup_warning;
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::keys::ApiKey;
@@ -297,7 +298,7 @@ impl Gate {
         // A hostile document can take long to compile, so this never runs on a request thread.
         let compiled = self.pool().large(move || policy_compiler::compile(&sources)).await?;
         let mut compiled = compiled.map_err(GateError::InvalidPolicy)?;
-        let problems = self.review_policies(caller.namespace, &mut compiled, missing).await?;
+        let (problems, _) = self.review_policies(caller.namespace, &mut compiled, missing).await?;
         if !problems.is_empty() {
             return Err(GateError::InvalidPolicy(problems));
         }
@@ -313,8 +314,8 @@ impl Gate {
         Ok(NewPolicies { answer, warnings: compiled.warnings, gates, shadow_gates, created: false })
     }
 
-    /// Returns the problems for which this cluster would refuse compiled policies. If there are
-    /// none, it adds the warnings that depend on the cluster.
+    /// Returns the problems for which this cluster would refuse compiled policies, and what it
+    /// would forget with them. Without problems, it adds the warnings that depend on the cluster.
     ///
     /// # Errors
     /// [`GateError`] if the ledger cannot be read.
@@ -323,15 +324,19 @@ impl Gate {
         namespace: NamespaceId,
         Compiled { set, warnings }: &mut Compiled,
         missing: MissingMembers,
-    ) -> Result<Vec<Problem>, GateError> {
+    ) -> Result<(Vec<Problem>, Vec<String>), GateError> {
         let found = self.beyond_groups(namespace, set, missing).await?;
-        let problems = found.problems;
+        let (history, losses) = self.history_warnings(namespace, set)?;
         warnings.extend(found.warnings);
-        if problems.is_empty() {
+        if found.problems.is_empty() {
             warnings.extend(self.beyond_people(namespace, set)?);
-            warnings.extend(self.rule_warnings(namespace, set)?);
+            warnings.extend(history);
+            let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;
+            warnings.extend(set.lookups.iter().filter_map(|lookup| {
+                lookup_warning(set, lookup, in_force.destination(&lookup.destination))
+            }));
         }
-        Ok(problems)
+        Ok((found.problems, losses))
     }
 
     /// Puts or deletes one document of the active set.

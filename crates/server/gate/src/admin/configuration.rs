@@ -43,7 +43,7 @@ pub struct ConfigurationChanges {
 }
 
 impl Gate {
-    /// Finds every problem of the changes, and their [losses](Gate::losses). Each file has the
+    /// Finds every problem of the changes, and what the gate would forget. Each file has the
     /// form `destinations/crm.yaml`.
     ///
     /// # Errors
@@ -65,9 +65,8 @@ impl Gate {
         if let Some(files) = changes.policies.clone() {
             match self.pool().large(move || policy_compiler::compile(&files)).await? {
                 Ok(compiled) => {
-                    losses = self.losses(namespace, &compiled.set)?;
                     warnings = lost_destinations(&compiled.set, changes, &destinations);
-                    policies = self.check_policies(namespace, changes, &compiled).await?;
+                    (policies, losses) = self.check_policies(namespace, changes, &compiled).await?;
                     policies.problems.extend(failing_lookups(
                         &compiled.set,
                         changes,
@@ -130,7 +129,7 @@ impl Gate {
         namespace: NamespaceId,
         changes: &ConfigurationChanges,
         Compiled { set, warnings }: &Compiled,
-    ) -> Result<Findings, GateError> {
+    ) -> Result<(Findings, Vec<String>), GateError> {
         let groups = self.before_deciding(|state| {
             let state = with_groups(state, namespace, changes);
             review_groups(&state, namespace, set, changes.missing_members, IN_THE_FOLDER)
@@ -138,8 +137,9 @@ impl Gate {
         let mut found = groups.await?;
         found.warnings.extend(warnings.iter().cloned());
         found.warnings.extend(self.beyond_people(namespace, set)?);
-        found.warnings.extend(self.history_warnings(namespace, set)?);
-        Ok(found)
+        let (history, losses) = self.history_warnings(namespace, set)?;
+        found.warnings.extend(history);
+        Ok((found, losses))
     }
 }
 

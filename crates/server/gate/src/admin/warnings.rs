@@ -11,55 +11,26 @@ use crate::errors::GateError;
 use crate::handle::Gate;
 
 impl Gate {
-    /// The warnings for a set that is about to replace the one in force.
-    pub(crate) fn rule_warnings(
-        &self,
-        namespace: NamespaceId,
-        set: &PolicySet,
-    ) -> Result<Vec<Problem>, GateError> {
-        let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;
-        let mut warnings = self.history_warnings(namespace, set)?;
-        warnings.extend(set.lookups.iter().filter_map(|lookup| {
-            lookup_warning(set, lookup, in_force.destination(&lookup.destination))
-        }));
-        Ok(warnings)
-    }
-
-    /// Those of them that concern earlier intents.
+    /// The warnings about earlier intents for a set that is about to replace the one in force, and
+    /// what the gate would forget.
     pub(super) fn history_warnings(
         &self,
         namespace: NamespaceId,
         set: &PolicySet,
-    ) -> Result<Vec<Problem>, GateError> {
+    ) -> Result<(Vec<Problem>, Vec<String>), GateError> {
         let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;
-        let before = in_force.engine.set();
-        let mut warnings = Vec::new();
         // Nobody expects the first policies of a namespace to know of earlier intents.
-        if in_force.engine.version() > 0 {
-            let history::Edits { forgotten, others } = history::edits(before, set);
-            warnings.extend(forgotten.into_iter().chain(others));
-            warnings.sort_by(|one, other| (&one.file, one.line).cmp(&(&other.file, other.line)));
-            warnings.extend(restrictions::warnings(before, set));
-        }
-        Ok(warnings)
-    }
-
-    /// What the gate would forget if this set replaced the one in force.
-    ///
-    /// # Errors
-    /// [`GateError`] if the ledger cannot be read.
-    pub fn losses(
-        &self,
-        namespace: NamespaceId,
-        set: &PolicySet,
-    ) -> Result<Vec<String>, GateError> {
-        let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;
         if in_force.engine.version() == 0 {
-            return Ok(Vec::new());
+            return Ok(Default::default());
         }
         let before = in_force.engine.set();
-        let forgotten = history::edits(before, set).forgotten.into_iter();
-        Ok(forgotten.map(|one| one.message).chain(shorter_retention(before, set)).collect())
+        let history::Edits { forgotten: mut warnings, others } = history::edits(before, set);
+        let forgotten = warnings.iter().map(|one| one.message.clone());
+        let losses = forgotten.chain(shorter_retention(before, set)).collect();
+        warnings.extend(others);
+        warnings.sort_by(|one, other| (&one.file, one.line).cmp(&(&other.file, other.line)));
+        warnings.extend(restrictions::warnings(before, set));
+        Ok((warnings, losses))
     }
 
     /// The warnings about the look-ups in force after a change of one destination, or of all.

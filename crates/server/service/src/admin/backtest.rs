@@ -68,10 +68,9 @@ async fn run(
     fields.nothing_else(&[])?;
     let compiled = app.gate.pool().large(move || policy_compiler::compile(&files)).await?;
     let mut compiled = compiled.map_err(GateError::InvalidPolicy)?;
-    let problems =
+    let (problems, losses) =
         app.gate.review_policies(call.namespace(), &mut compiled, MissingMembers::Refuse).await?;
     let (problems, warnings) = (places(&problems), places(&compiled.warnings));
-    let losses = app.gate.losses(call.namespace(), &compiled.set)?;
 
     let progress = Arc::new(Mutex::new(api::BacktestProgress::default()));
     let work = replay(call, compiled.set, period, progress.clone());
