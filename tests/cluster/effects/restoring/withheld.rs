@@ -36,6 +36,21 @@ gates:
       - budgets: [{name: salary, sum: payload.amount, max: lookup.person.salary, within: 1h}]
 ";
 
+/// Rules that block with a message that quotes a salary: a name, the rule, and what an agent gets.
+const BLOCKING_RULES: [(&str, &str, &str); 2] = [
+    (
+        "budget",
+        "budgets: [{name: pay, sum: 'has(record.before) ? record.before.salary : 0', max: 100, \
+         within: 1h, over: block}]",
+        "Budget `pay` is exceeded; this is more than the whole budget",
+    ),
+    (
+        "field",
+        "field_checks: [{path: 'records[0].before.salary', max: 100}]",
+        "A rule blocks it; reviewers see its message",
+    ),
+];
+
 /// The options of reads that show more than the plain request.
 const QUERIES: [&str; 4] = ["", "?summary=true&preview=1", "?disclose=true", "?after=0"];
 
@@ -143,6 +158,48 @@ async fn a_webhook_gets_only_the_code_of_a_database_error() {
     scene.person_runs("COMMIT").await;
     let reason = hook.next().await.json()["reason"].take();
     assert_eq!(reason, "The statement cannot run: PostgreSQL error 22P02");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_after_a_preview_shows_no_value_to_a_webhook_a_stream_or_a_repeat() {
+    let (scene, mut hook) = (Scene::start(SCHEMA).await, Target::start().await);
+    let (node, mut ids, mut answers) = (&scene.node, Vec::new(), Vec::new());
+    node.put("destinations", "crm.staff", &destination(&scene.server, "staff")).await;
+    let [reviewer, agent] = node.keys.clone().map(|key| Caller::new(node, key));
+    let stream = agent.http.get(format!("{}/v1/changes/stream", agent.url));
+    let mut stream = stream.bearer_auth(&agent.key).send().await.unwrap();
+    let records = json!([{ "id": 1, "set": { "salary": 1 } }]);
+    let request = json!({ "resource": "crm.staff", "payload": { "records": records } });
+    for (key, rule, told) in BLOCKING_RULES {
+        let rules = format!("require_approval_if_changes_over: {{percent: 50}}, {rule}");
+        let policy = format!("gates: [{{name: staff, resource: crm.staff, policies: [{rules}]}}]");
+        set_policy(&node.admin, &policy).await;
+        // The preview waits for the lock, so the webhook is registered before the block.
+        scene.person_runs("BEGIN; LOCK staff").await;
+        let id = node.agent.submit(&request, Some(key)).await.unwrap().id;
+        let webhook = json!({ "intentId": id, "url": hook.url("/hook") });
+        node.agent.post(&["v1", "webhooks", "register"], &webhook).await.unwrap();
+        scene.person_runs("COMMIT").await;
+        let called = hook.next().await;
+        assert_eq!(called.json()["reason"], told);
+        answers.push(called.body.clone());
+        called.answer(200, "{}").await;
+
+        let seen = reviewer.call("GET", &format!("/v1/intents/{id}"), &json!({})).await;
+        assert!(has_secret(&seen), "a reviewer sees no secret in {seen}");
+        let repeat = node.agent.submit(&request, Some(key)).await.unwrap();
+        assert_eq!(repeat.id, id);
+        answers.push(repeat.answer.body.to_string());
+        let mut events = String::new();
+        while !events.lines().any(|line| line.contains(&id) && line.contains("blocked")) {
+            events += &String::from_utf8_lossy(&stream.chunk().await.unwrap().unwrap());
+        }
+        answers.push(events);
+        ids.push(id);
+    }
+    answers.extend(call_everything(node, &agent, ids).await);
+    answers.retain(|text| has_secret(text));
+    assert!(answers.is_empty(), "{}", answers.join("\n\n"));
 }
 
 /// Submits an intent, and returns its id once the target has been read for it.

@@ -14,10 +14,9 @@ use payloads::Payload;
 use policy::PolicySet;
 use types::{
     AgentId, Channel, DeliveryId, Digest, IntentId, LogTime, NamespaceId, Notice, Phase, Proposal,
-    Reason, WebhookId,
+    Reason, Role, WebhookId,
 };
 
-use crate::audit::results::without_quoted_values;
 use crate::errors::GateError;
 use crate::execution::asked::Asked;
 use crate::execution::delegator::for_delegator;
@@ -25,6 +24,7 @@ use crate::handle::Gate;
 use crate::intents::describe::{describe, judging_policies};
 use crate::people::caller::{Caller, CommandReply};
 use crate::people::summary::outline;
+use crate::people::withheld::Withheld;
 
 /// A webhook to register.
 #[derive(Debug, Clone)]
@@ -276,7 +276,7 @@ impl Gate {
                 Receiver::Webhook(_) => self.webhook(state, namespace, row.intent)?,
             };
             if let (Receiver::Webhook(_), Some(why)) = (&row.to, &mut row.reason) {
-                why.truncate(without_quoted_values(why, content.proposal.undoes.is_some()).len());
+                Withheld::new(Role::Agent, &head, &content).filter_verdict(why);
             }
             let mut intent = notified_intent(state, namespace, &head, progress.time)?;
             intent.is_confirmed = row.notice == Notice::Approved && head.is_confirmed();

@@ -26,3 +26,4 @@ pub(crate) mod refused_actions;
 pub(crate) mod sessions;
 pub(crate) mod shortages;
 pub(crate) mod summary;
+pub(crate) mod withheld;

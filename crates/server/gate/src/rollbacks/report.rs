@@ -1,6 +1,6 @@
 //! The result that a connector reports for the records of an intent.
 //!
-//! Invariant: agents read it, so members are only added, and new ones have no values of the target.
+//! Invariant: members are only added. Agents get only those that [`crate::Withheld`] lists.
 
 use std::collections::BTreeMap;
 

@@ -4,4 +4,3 @@ pub(crate) mod permission;
 pub(crate) mod principal;
 pub(crate) mod reader;
 mod reads;
-pub(crate) mod withheld;

@@ -2,23 +2,23 @@
 //!
 //! Invariant: an agent sees only its own intents, a worker those whose order it claimed, and roles
 //! that may read all see those of their namespace that the ledger's [`Viewer`] does not hide.
-//! Nobody sees other namespaces. An operation that agents or workers may call reads an intent with
-//! [`Reader::revision`], and passes its other rows through that revision's [`Withheld`].
+//! Nobody sees other namespaces. An operation that agents or workers may call loads an intent's
+//! rows here, and gets them without what is [`Withheld`].
 
 use std::cell::Cell;
 use std::ops::Deref;
 
-use gate::RequestSubject;
+use gate::{RequestSubject, Withheld};
 use ledger::forms::access::AgentRow;
 use ledger::forms::execution::OrderRow;
 use ledger::forms::intents::{Content, Head};
 use ledger::forms::people::PeopleRefusal;
+use ledger::forms::previews::PreviewRow;
 use ledger::forms::{Fault, Refusal};
-use ledger::query::{self, Read, Sight, Viewer};
+use ledger::query::{self, Read, Sight, TrailPage, Viewer};
 use types::{AgentId, ExecutionId, IntentId, LogTime, NamespaceId};
 
 use crate::access::permission::{Permission, Scope, other_agent};
-use crate::access::withheld::Withheld;
 use crate::response::problem::Problem;
 use crate::response::refusals::refused;
 
@@ -42,6 +42,8 @@ pub(crate) struct Reader {
 pub(crate) struct Revision {
     pub(crate) content: Content,
     pub(crate) payload: Option<Vec<u8>>,
+    /// The payload, if the caller may only get counts of it.
+    pub(crate) withheld_payload: Option<Vec<u8>>,
     pub(crate) withheld: Withheld,
 }
 
@@ -114,7 +116,9 @@ impl Reader {
         let (mut content, payload) =
             query::content_and_payload(state, self.namespace, head.id, number)?;
         let withheld = self.filter(head, &mut content);
-        Ok(Revision { content, payload: payload.filter(|_| !withheld.payload), withheld })
+        let (payload, withheld_payload) =
+            if withheld.payload { (None, payload) } else { (payload, None) };
+        Ok(Revision { content, payload, withheld_payload, withheld })
     }
 
     /// Loads a revision of an intent without its payload.
@@ -127,6 +131,45 @@ impl Reader {
         let mut content = query::content(state, self.namespace, head.id, number)?;
         let withheld = self.filter(head, &mut content);
         Ok((content, withheld))
+    }
+
+    /// Loads the newest preview of an intent.
+    pub(crate) fn preview(
+        &self,
+        state: &dyn Read,
+        id: IntentId,
+        withheld: Withheld,
+    ) -> Result<Option<PreviewRow>, Fault> {
+        let mut preview = query::preview(state, self.namespace, id)?;
+        preview.iter_mut().for_each(|row| withheld.filter_preview(row));
+        Ok(preview)
+    }
+
+    /// Loads a page of an intent's trail. `withheld` is that of its newest revision.
+    pub(crate) fn trail(
+        &self,
+        state: &dyn Read,
+        head: &Head,
+        withheld: Withheld,
+        after: Option<u64>,
+        limit: usize,
+    ) -> Result<TrailPage, Fault> {
+        let mut trail = query::trail_of(state, self.namespace, head, after, limit)?;
+        withheld.filter_trail(&mut trail);
+        Ok(trail)
+    }
+
+    /// A head that the caller may see, without what is withheld of the gate's reason to end it.
+    pub(crate) fn shown(&self, state: &dyn Read, mut head: Head) -> Result<Head, Fault> {
+        let has_verdict =
+            head.decided.as_ref().is_some_and(|it| it.by.is_none() && it.reason.is_some());
+        if has_verdict && !self.role.may_read_all() {
+            let (_, withheld) = self.content(state, &head, head.revision)?;
+            if let Some(reason) = head.decided.as_mut().and_then(|it| it.reason.as_mut()) {
+                withheld.filter_verdict(reason);
+            }
+        }
+        Ok(head)
     }
 
     /// Filters a content that was loaded for another purpose too.
@@ -192,13 +235,13 @@ impl Reader {
             return Ok(Some(head));
         }
         if head.agent == self.id {
-            return Ok(Some(head));
+            return Ok(Some(self.shown(state, head)?));
         }
         if let Some(order) = order.or(head.execution)
             && let Some(order) = query::order(state, self.namespace, order)?
             && order.belongs_to(self, &head)
         {
-            return Ok(Some(head));
+            return Ok(Some(self.shown(state, head)?));
         }
         Err((self.permission.not_own)(self.role, id))
     }

@@ -170,7 +170,7 @@ async fn revision(call: Authed) -> Answered<api::Revision> {
         let number = diff::revision_of(&head, number)?;
         let mut previews = query::previews(state, namespace, id)?;
         previews.retain(|row| row.revision == number);
-        let Revision { content, payload, withheld } = reader.revision(state, &head, number)?;
+        let Revision { content, payload, withheld, .. } = reader.revision(state, &head, number)?;
         previews.iter_mut().for_each(|row| withheld.filter_preview(row));
         Ok(Answer::ok(&revision_view(id, number, &content, payload.as_deref(), &previews)))
     });

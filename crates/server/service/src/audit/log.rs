@@ -61,12 +61,11 @@ pub(crate) async fn trail(call: Authed) -> Answered<api::AuditTrail> {
     let key = EvidenceKey::of(&call.app.gate);
     call.answer_aside(move |state, reader, _| {
         let head = reader.intent(state, id)?;
-        let (decided, _) = reader.content(state, &head, head.revision)?;
+        let (decided, withheld) = reader.content(state, &head, head.revision)?;
         let evidence = read_evidence(state, &key, namespace, &head, &decided)?;
         // The first leaf is about the first revision.
-        let (content, withheld) = reader.content(state, &head, 1)?;
-        let mut page = query::trail(state, namespace, id, after, limit)?;
-        withheld.filter_trail(&mut page);
+        let (content, _) = reader.content(state, &head, 1)?;
+        let page = reader.trail(state, &head, withheld, after, limit)?;
         let events = audit_rows(id, &content, &page.entries);
         Ok(api::AuditTrail {
             intent_id: id.to_string(),

@@ -4,6 +4,7 @@
 
 use api::EventDetails;
 use audit_json::votes::Origin;
+use gate::EXECUTOR;
 use ledger::forms::audit::{Leaf, LeafBody, LeafDetail};
 use ledger::forms::intents::Content;
 use serde::Serialize;
@@ -106,8 +107,6 @@ fn state_changed(actor: &str, previous: &str, next: &str, reason: Option<&str>) 
 }
 
 const SYSTEM: &str = "system";
-/// The actor of claims by the gate's executor.
-pub(crate) const EXECUTOR: &str = "executor";
 
 fn lines(leaf: &Leaf, detail: &LeafDetail, content: &Content) -> Vec<Line> {
     let actor = detail.actor_name.as_deref().unwrap_or(SYSTEM);

@@ -157,7 +157,7 @@ impl Rows {
             undoes: proposal.undoes.map(|id| id.to_string()),
             rolled_back_by: self.rolled_back_by.map(|id| id.to_string()),
             undone_by: self.undone_by.map(|id| id.to_string()),
-            rollback_result: self.rollback.as_ref().and_then(rollback_result::Ran::view),
+            rollback_result: self.rollback.as_ref().and_then(|ran| ran.view(payload.as_deref())),
             equal_intents: equals::view(&self.equal),
             rejected_before: self.rejected_before.clone(),
             preview: self.preview.as_ref().map(|row| diff::summary(Some(row))),
@@ -198,9 +198,9 @@ impl Rows {
     /// Bytes of the payloads and look-ups that printing it works on.
     pub(crate) fn bytes(&self) -> usize {
         let original = self.original.as_ref().and_then(|(_, payload)| payload.as_ref());
-        let payloads: usize = original.into_iter().chain(&self.payload).map(Vec::len).sum();
-        let restored = self.rollback.as_ref().map_or(0, |ran| ran.payload.len());
-        payloads.max(restored) + self.grounds.as_ref().map_or(0, GroundsRows::bytes)
+        let withheld = self.rollback.as_ref().and_then(|ran| ran.withheld_payload.as_ref());
+        let payloads = original.into_iter().chain(&self.payload).chain(withheld);
+        payloads.map(Vec::len).sum::<usize>() + self.grounds.as_ref().map_or(0, GroundsRows::bytes)
     }
 }
 

@@ -13,7 +13,7 @@ use types::limits::{LIST_DESCRIBED_BYTES_MAX, PAGE_ROWS_DEFAULT};
 use types::{IntentId, PayloadKind, Phase};
 
 use crate::access::permission::Permission;
-use crate::access::reader::Reader;
+use crate::access::reader::{Reader, Revision};
 use crate::intents::changes::summary_view;
 use crate::intents::decided_by::{account_name, decided_by};
 use crate::intents::detail::reference;
@@ -62,26 +62,23 @@ impl Listed {
         state: &dyn Read,
         reader: &Reader,
         policies: &PolicySet,
-        mut head: Head,
+        head: Head,
         bytes_left: &mut usize,
     ) -> Result<Self, Fault> {
-        let (namespace, id, revision) = (reader.namespace, head.id, head.revision);
+        let (namespace, head) = (reader.namespace, reader.shown(state, head)?);
         let is_reference =
             |content: &Content| content.proposal.payload_kind == PayloadKind::Reference;
-        let (mut content, payload) = if *bytes_left > 0 {
-            query::content_and_payload(state, namespace, id, revision)?
-        } else {
-            let content = query::content(state, namespace, id, revision)?;
-            let payload =
-                is_reference(&content).then(|| query::payload(state, namespace, id, revision));
-            (content, payload.transpose()?.flatten())
+        let plain = (*bytes_left == 0).then(|| reader.content(state, &head, head.revision));
+        let Revision { content, payload, withheld_payload, withheld } = match plain.transpose()? {
+            Some((content, withheld)) if !is_reference(&content) => {
+                Revision { content, payload: None, withheld_payload: None, withheld }
+            }
+            _ => reader.revision(state, &head, head.revision)?,
         };
-        *bytes_left = bytes_left.saturating_sub(payload.as_ref().map_or(0, Vec::len));
-        let withheld = reader.filter(&head, &mut content);
-        withheld.filter_head(&mut head);
-        let payload = payload.filter(|_| !withheld.payload);
+        let loaded = payload.as_ref().or(withheld_payload.as_ref());
+        *bytes_left = bytes_left.saturating_sub(loaded.map_or(0, Vec::len));
         let judged_by = gate::judging_policies(state, namespace, &content)?;
-        let preview = query::preview(state, namespace, id)?;
+        let preview = reader.preview(state, head.id, withheld)?;
         let compared = payload.as_deref().filter(|_| preview.is_some() && !withheld.values);
         let parsed = compared.and_then(|bytes| parse_small(&content, bytes));
         let description =

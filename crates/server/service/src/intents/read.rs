@@ -14,6 +14,7 @@ use types::limits::PAGE_ROWS_MAX;
 use types::{Connector, Destination, IntentId, NamespaceId, Phase, Role};
 
 use crate::access::permission::Permission;
+use crate::access::reader::Revision;
 use crate::admin::setting_view::carried_out_by;
 use crate::approvals::evidence::{EvidenceKey, read_evidence};
 use crate::intents::detail::Rows;
@@ -161,24 +162,22 @@ pub(super) async fn read_rows(
     let (namespace, key) = (call.namespace(), EvidenceKey::of(&call.app.gate));
     let now = call.app.gate.now();
     let read = call.read_at(freshness, |state, reader, progress| {
-        let mut head = reader.intent(state, id)?;
-        let (mut content, payload) =
-            query::content_and_payload(state, namespace, id, head.revision)?;
-        // These compare or count what the caller may not see.
-        let equal = call.app.gate.equals().of(state, namespace, (&head, &content))?;
+        let head = reader.intent(state, id)?;
+        let mut revision = reader.revision(state, &head, head.revision)?;
+        let rollback = Ran::read(state, namespace, &head, &mut revision)?;
+        let Revision { content, payload, withheld, .. } = revision;
+        // Equal intents are found by a digest, which is withheld with its payload.
+        let stored = withheld.payload.then(|| query::content(state, namespace, id, head.revision));
+        let stored = stored.transpose()?;
+        let compared = stored.as_ref().unwrap_or(&content);
+        let equal = call.app.gate.equals().of(state, namespace, (&head, compared))?;
         let rejected =
-            rejected_before(state, namespace, progress.time, reader.id, &head, &content)?;
-        let withheld = reader.filter(&head, &mut content);
-        let rollback = Ran::read(state, namespace, &head, &content, payload.as_deref(), withheld)?;
-        let payload = payload.filter(|_| !withheld.payload);
+            rejected_before(state, namespace, progress.time, reader.id, &head, compared)?;
         let payload = if head.is_undo() { payload.map(gate::undo::Plan::masked) } else { payload };
         let original = head.revised.map(|_| reader.revision(state, &head, 1));
         let limit = usize::try_from(PAGE_ROWS_MAX).unwrap_or(usize::MAX);
-        let mut trail = query::trail_of(state, namespace, &head, None, limit)?;
-        let mut preview = query::preview(state, namespace, id)?;
-        withheld.filter_head(&mut head);
-        withheld.filter_trail(&mut trail);
-        preview.iter_mut().for_each(|row| withheld.filter_preview(row));
+        let trail = reader.trail(state, &head, withheld, None, limit)?;
+        let preview = reader.preview(state, id, withheld)?;
         let evidence = read_evidence(state, &key, namespace, &head, &content)?;
         let void_votes = decide::void_votes(state, namespace, &head, progress.time)?;
         let resource = &content.proposal.destination;

@@ -1,20 +1,20 @@
 //! The result of a single rollback, as the API shows it.
 
-use gate::GateError;
 use gate::rollbacks::{RecordResult, RecordState, RollbackOutcome, effect_summary};
-use ledger::forms::intents::{Content, Head};
+use gate::{GateError, Withheld};
+use ledger::forms::intents::Head;
 use ledger::forms::previews::SideEffect;
 use ledger::query::{self, Read};
 use types::limits::DIFFERENCES_MAX;
 use types::{NamespaceId, Phase};
 
-use crate::access::withheld::Withheld;
+use crate::access::reader::Revision;
 
 /// A rollback that has run.
 pub(crate) struct Ran {
     outcome: RollbackOutcome,
     /// Only the ids of its records and the names of their fields are shown.
-    pub(super) payload: Vec<u8>,
+    pub(super) withheld_payload: Option<Vec<u8>>,
     withheld: Withheld,
     /// Those of its write. An undo lists them itself, so its steps have none.
     earlier_side_effects: Vec<SideEffect>,
@@ -26,12 +26,11 @@ impl Ran {
         state: &dyn Read,
         namespace: NamespaceId,
         rollback: &Head,
-        content: &Content,
-        payload: Option<&[u8]>,
-        withheld: Withheld,
+        revision: &mut Revision,
     ) -> Result<Option<Self>, GateError> {
         let has_run = matches!(rollback.phase, Phase::Succeeded | Phase::Failed);
-        let (true, Some(id), Some(payload)) = (has_run, content.proposal.undoes, payload) else {
+        let is_kept = revision.payload.is_some() || revision.withheld_payload.is_some();
+        let Some(id) = revision.content.proposal.undoes.filter(|_| has_run && is_kept) else {
             return Ok(None);
         };
         let mut earlier_side_effects = Vec::new();
@@ -42,16 +41,16 @@ impl Ran {
             earlier_side_effects = summary.side_effects;
         }
         Ok(Some(Self {
-            payload: payload.to_vec(),
-            withheld,
+            withheld_payload: revision.withheld_payload.take(),
+            withheld: revision.withheld,
             outcome: RollbackOutcome::read(state, namespace, rollback)?,
             earlier_side_effects,
         }))
     }
 
     /// `None` if the payload has no records.
-    pub(super) fn view(&self) -> Option<api::RollbackResult> {
-        let mut results = self.outcome.results(&self.payload);
+    pub(super) fn view(&self, shown_payload: Option<&[u8]>) -> Option<api::RollbackResult> {
+        let mut results = self.outcome.results(shown_payload.or(self.withheld_payload.as_deref())?);
         let records = results.len() as u64;
         results.retain(|result| result.state != RecordState::Restored);
         for reason in results.iter_mut().filter_map(|result| result.reason.as_mut()) {

@@ -9,7 +9,7 @@
 use std::sync::Arc;
 
 use api::{SimulateRequest, field};
-use gate::{Asker, Candidates, ErrorCode, History, Nominator, SubmitRequest, agent_view};
+use gate::{Asker, Candidates, ErrorCode, History, Nominator, SubmitRequest, Withheld, agent_view};
 use ledger::decide::{self, Simulated, Simulation};
 use ledger::forms::Refusal;
 use ledger::forms::access::AgentRow;
@@ -27,7 +27,6 @@ use types::{
 use yaml_reader::Problem as PolicyProblem;
 
 use crate::access::permission::Permission;
-use crate::access::withheld::Withheld;
 use crate::admin::policy_changes::documents;
 use crate::intents::submit::{Spelling, read};
 use crate::intents::view::{reason_views, score};
@@ -313,8 +312,10 @@ fn judged(
     let simulation = Simulation { namespace, agent: trial.agent.id, set, facts, hidden };
     let Simulated { outcome, phase, mut reasons, approvals, windows, mut not_consulted, mut note } =
         simulation.run(state.unwrap_or(&MapState::default()), now)?;
-    let is_target_read = Grounds::from_facts(facts).is_some_and(|one| one.lookups.is_some());
-    Withheld::in_simulation(trial.agent.role).filter_reasons(&mut reasons, is_target_read);
+    let has_lookups = Grounds::from_facts(facts).is_some_and(|one| one.lookups.is_some());
+    Withheld::in_simulation(trial.agent.role)
+        .with_lookups(has_lookups)
+        .filter_reasons(&mut reasons);
     if !facts.wanted().is_empty() {
         not_consulted.push("lookups");
         note.push_str(if rules.version.is_none() { LOOKUPS_NOTE } else { RESTRICTED_LOOKUPS_NOTE });

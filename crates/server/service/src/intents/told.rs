@@ -2,12 +2,12 @@
 
 use std::borrow::Cow;
 
-use gate::{Caller, CommandReply, Gate};
+use gate::{Caller, CommandReply, Gate, Withheld};
 use ledger::forms::Reply;
+use ledger::forms::intents::{Decision, Head};
 use ledger::query::{self, Holdup};
 use types::{IntentId, NamespaceId, Phase};
 
-use crate::access::withheld::Withheld;
 use crate::intents::submitted::{
     AnswerForm, SubmitOutcome, accepted, duplicate, joined, twins_open,
 };
@@ -33,12 +33,12 @@ pub(crate) fn told(
             let was_allowed = replayed && head.phase == Phase::Allowed;
             let (holdup, meaning) = (holdup(gate, namespace, head.id, was_allowed), meaning()?);
             let mut content = Cow::Borrowed(&**content);
-            if !content.decision.reasons.is_empty() {
-                let withheld = Withheld::new(caller.agent.role, head, &content);
-                let reasons = &mut content.to_mut().decision.reasons;
-                let has_budget = reasons.iter().any(|reason| reason.rule == "budgets");
-                let is_target_read = has_budget && may_have_lookups(gate, namespace, head.id);
-                withheld.filter_reasons(reasons, is_target_read);
+            let withheld = Withheld::new(caller.agent.role, head, &content);
+            if withheld.values && !content.decision.reasons.is_empty() {
+                let decision = &mut content.to_mut().decision;
+                let has_budget = decision.reasons.iter().any(|reason| reason.rule == "budgets");
+                let has_lookups = has_budget && may_have_lookups(gate, namespace, head, decision);
+                withheld.with_lookups(has_lookups).filter_reasons(&mut decision.reasons);
             }
             accepted(head, &content, form.for_answer(meaning))
                 .with_holdup(&holdup)
@@ -61,11 +61,12 @@ pub(crate) fn told(
     })
 }
 
-/// Whether an intent may have been judged with look-ups, which a reply does not say.
-fn may_have_lookups(gate: &Gate, namespace: NamespaceId, id: IntentId) -> bool {
+/// Whether the decision of a reply may rest on look-ups, which the ledger leaves out of it.
+fn may_have_lookups(gate: &Gate, namespace: NamespaceId, head: &Head, first: &Decision) -> bool {
     let found = gate.look(|state, _| {
-        let Some(head) = query::head(state, namespace, id)? else { return Ok(true) };
-        Ok(query::content(state, namespace, id, head.revision)?.decision.lookups().is_some())
+        let Some(now) = query::head(state, namespace, head.id)? else { return Ok(true) };
+        let stored = query::content(state, namespace, now.id, head.revision)?.decision;
+        Ok(stored.lookups().is_some() || stored.policy_version != first.policy_version)
     });
     !matches!(found, Ok((false, _)))
 }

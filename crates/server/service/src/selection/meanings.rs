@@ -7,6 +7,7 @@ use std::cell::{Cell, OnceCell};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use gate::Withheld;
 use ledger::forms::Fault;
 use ledger::forms::intents::{Content, Head};
 use ledger::query::{self, Read};
@@ -17,7 +18,6 @@ use policy::PolicySet;
 use policy::resources::Comparison;
 use types::{NamespaceId, PayloadKind, Role};
 
-use crate::access::withheld::Withheld;
 use crate::response::problem::Problem;
 use crate::selection::values::unknown;
 

@@ -258,7 +258,7 @@ impl Session {
     }
 
     /// The server's error. A message that may quote a row follows its code and its constraint,
-    /// which are all that [`gate::without_quoted_values`] leaves for agents.
+    /// which are all that [`gate::Withheld`] leaves for agents.
     pub(super) fn reported(&self, error: &DbError) -> String {
         // These are about connections, transactions, resources, locks, timeouts and privileges.
         const ABOUT_THE_SERVER: [&str; 7] = ["08", "25", "40", "53", "55", "57", "42501"];

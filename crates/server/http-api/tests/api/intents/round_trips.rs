@@ -49,7 +49,8 @@ async fn only_intent(api: &TestApi) -> String {
 async fn claim(api: &TestApi, epoch: LogIndex, id: &str) -> ReportAttempt {
     let claimed = api.gate.claim(epoch, NamespaceId::DEFAULT, id.parse().unwrap()).await.unwrap();
     let Claimed::Run(order, _) = claimed else { panic!("{claimed:?}") };
-    let result = Some(json!({ "receipt": 7 }).to_string());
+    // An agent gets only the members that are known to have no value of the target.
+    let result = Some(json!({ "body": 7, "unknown": 8 }).to_string());
     ReportAttempt { execution: order.id, ended: AttemptEnd::Succeeded, result, why: None }
 }
 
@@ -73,10 +74,7 @@ async fn a_submit_gets_its_outcome_after_three_entries_and_no_confirmed_read() {
             api.get(&format!("/v1/intents/{}", answer.text("intent_id")), &api.agent).await;
         let order = format!("/v1/executions/{}", intent.text("execution_id"));
         let order = api.get(&order, &api.agent).await.body;
-        assert_eq!(
-            (intent.text("phase"), &order["result"]),
-            ("succeeded", &json!({ "receipt": 7 }))
-        );
+        assert_eq!((intent.text("phase"), &order["result"]), ("succeeded", &json!({ "body": 7 })));
         assert_eq!(answer.body["ended"], json!({ "intent": intent.body, "order": order }));
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Invariant: a request visits the records at most twice, and keeps only those of its page.
 
-use gate::{LISTED_CHANGES_MAX, statement_changes};
+use gate::{LISTED_CHANGES_MAX, Withheld, statement_changes};
 use ledger::forms::Fault;
 use payload_views::changes::ChangeTally;
 use serde_json::Value;
@@ -11,7 +11,6 @@ use serde_json::value::{RawValue, to_raw_value};
 use super::records::{Record, Source};
 use super::selection::Selection;
 use super::totals::Totals;
-use crate::access::withheld::Withheld;
 use crate::intents::changes::summary_view;
 use crate::response::answer::json_bytes;
 use crate::response::redaction::redaction_view;
