@@ -71,6 +71,8 @@ impl Scene {
         assert_eq!(intent["effect"], "partial");
         let shown = self.qgate(&format!("intent show {}", self.intent));
         assert!(shown.contains(reason), "{shown}");
+        let told = self.node.agent.get(&["v1", "intents", &self.intent]).await.unwrap().body;
+        assert!(!told.to_string().contains("remaining records: "), "{told}");
         let answer = &self.node.order(&self.intent, 1).await["result"]["answer"];
         assert_eq!(
             [&answer["written"], &answer["not_written"]],

@@ -35,10 +35,11 @@ const RULES_WITHOUT_VALUES: [&str; 8] = [
     "require_approval_if_clears",
     "require_approval_when",
 ];
-/// After each of these, and a colon, PostgreSQL may quote a row. The executor writes the first one.
-/// The others are in errors that were stored without it.
-const DATABASE_ERRORS: [&str; 5] = [
+/// After each of these, and a colon, a rule or PostgreSQL may quote a row.
+const QUOTING_ERRORS: [&str; 6] = [
+    "A new rule blocks ",
     "PostgreSQL error ",
+    // These are in errors that were stored without a code.
     "invalid input syntax for ",
     "invalid input value for ",
     "field value out of range",
@@ -169,7 +170,7 @@ impl Withheld {
 
     /// Cuts an error off where its target may quote a value that the agent has not sent.
     pub fn filter_error(self, error: &mut String) {
-        let signs = DATABASE_ERRORS.iter().chain(HTTP_ANSWERS.iter().filter(|_| self.payload));
+        let signs = QUOTING_ERRORS.iter().chain(HTTP_ANSWERS.iter().filter(|_| self.payload));
         let start = signs.filter(|_| self.values).filter_map(|sign| error.find(*sign)).min();
         if let Some(end) = start.and_then(|start| Some(start + error[start..].find(": ")?)) {
             error.truncate(end);
