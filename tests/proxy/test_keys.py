@@ -73,16 +73,16 @@ def test_key_lasts_as_long_as_its_service_says(processes: Processes, vendor: Ven
     until(lambda: shop.outcome("POST /orders", "small") == "sent", "the key to expire")
 
 
-@pytest.mark.parametrize(("settings", "days"), [({}, 30), ({"expires_in": "30d"}, 60)])
-def test_key_outlasts_a_month_and_any_hold(
-    processes: Processes, gate: Gate, vendor: Vendor, settings: dict[str, str], days: int
+@pytest.mark.parametrize("settings", [{}, {"expires_in": "30d"}])
+def test_key_asks_for_the_30_days_that_the_gate_extends_for_a_long_hold(
+    processes: Processes, gate: Gate, vendor: Vendor, settings: dict[str, str]
 ) -> None:
     proxy = proxy_for_service(processes, gate, "shop", SHOP, vendor.server_port, **settings)
     with noting_requests() as (endpoint, queries):
         proxy.env |= {"QGATE_ENDPOINT": endpoint}
         proxy.kill_and_restart()
         proxy.run(*ORDERS, "own key").output()
-    assert queries[0]["repeat_window"] == [f"{days * 86_400}s"]
+    assert queries[0]["repeat_window"] == [f"{30 * 86_400}s"]
 
 
 def test_keys_approvals_and_doubts_outlast_a_rotation(processes: Processes, vendor: Vendor) -> None:

@@ -3,14 +3,14 @@ kind: webhook
 url: https://localhost/
 secret: "${secret:token}"
 events: [held]
-resources: [crm.*]
+resources: ["*"]
 groups: [sales]
 ---
 kind: slack
 url: "${secret:token}"
 show_values: true
 events: [held]
-resources: [crm.*]
+resources: ["*"]
 groups: [sales]
 ---
 kind: slack_app
@@ -21,7 +21,7 @@ channel: C0123ABCDEF
 users: {U0123ABCDEF: agt_REVIEWER}  # The tests put in the id of a real reviewer.
 show_values: true
 events: [held]
-resources: [crm.*]
+resources: ["*"]
 groups: [sales]
 ---
 kind: email
@@ -30,7 +30,7 @@ from: gate@shop.example
 to: [ann@shop.example]
 show_values: true
 events: [held]
-resources: [crm.*]
+resources: ["*"]
 groups: [sales]
 ---
 {kind: email, server: {host: localhost, tls: off}, from: a@shop.example, to: [b@shop.example], events: [held]}
@@ -41,5 +41,5 @@ headers: {Authorization: "${secret:token}"}
 body: {text: "{{ summary }}"}
 merge: true
 events: [held]
-resources: [crm.*]
+resources: ["*"]
 groups: [sales]
