@@ -51,6 +51,7 @@ node:
   - [is a list, {<<: *node, outbound: {allow: 127.0.0.0/8}}]
   - [is a list, {<<: *node, outbound: {allow: null}}]
   - [is a mapping, {<<: *node, log: null}]
+  - [unknown field `cookie_domain`, {<<: *node, oidc: {cookie_domain: localhost}}]
   - [exactly one of, {<<: *node, secrets: {a: {env: null, hosts: [localhost]}}}]
   - [exactly one of, {<<: *node, secrets: {a: {env: A, file: a, hosts: [localhost]}}}]
   - [exactly one of, {<<: *node, secrets: {a: {hosts: [localhost]}}}]

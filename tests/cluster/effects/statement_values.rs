@@ -10,6 +10,7 @@ use crate::support::postgres::Postgres;
 const GATES: &str = "
 gates:
   - { name: any, resource: any.sql, policies: [require_approval_if_clears] }
+  - { name: fax, resource: fax.sql, policies: [require_approval_if_clears: { fields: [fax] }] }
   - name: few
     resource: few.sql
     policies: [require_approval_if_clears: { over: 2, fields: [email, profile.phone] }]
@@ -129,6 +130,8 @@ async fn the_rules_judge_the_values_that_the_preview_computes() {
         ("any",     &from_clause("CASE WHEN random() < 2 THEN 2 END"),   UNKNOWN),
         ("any",     "DELETE FROM fixes WHERE id = 1",                    "2 values"),
         ("any",     "DELETE FROM contacts WHERE id = 9",                 ALLOWED),
+        ("fax",     "DELETE FROM fixes WHERE id = 1",                    ALLOWED),
+        ("fax",     "DELETE FROM contacts WHERE id = 1",                 "would be cleared"),
         ("few",     "DELETE FROM contacts WHERE id <= 3",                "would be cleared"),
         ("few",     "DELETE FROM fixes USING contacts c WHERE c.id = 1", ALLOWED),
         ("price",   "DELETE FROM contacts WHERE id = 1",                 OVER),

@@ -78,6 +78,10 @@ fn a_field_is_not_passed_over_because_it_stands_elsewhere() {
         let found = verdict(&judgement);
         assert!(found.0 == outcome && found.1.contains(message), "{payload}: {found:?}");
     }
+    says(&when("record.mg > 100 || record.dose.mg > 100"), &[
+        (r#"{"id": 1, "mg": 1, "dose": {"mg": 50}}"#, Allow, ""),
+        (r#"{"id": 1, "mg": 1, "dose": {"mg": 500}}"#, Block, "No."),
+    ]);
 }
 
 #[test]

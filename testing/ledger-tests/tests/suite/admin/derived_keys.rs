@@ -103,8 +103,9 @@ fn precaution_is_skipped_only_if_the_target_would_recognise_a_lost_write() {
 #[test]
 fn a_key_without_a_stated_lifetime_is_trusted_for_an_hour_after_the_first_call() {
     let safe = Feature::SafeDefaults.level();
-    for (level, is_repeated) in [(safe - 1, true), (safe, false)] {
-        let mut scene = scene(destination(|target| target.key_lives_ms = None));
+    let cases = [(safe - 1, None, true), (safe, None, false), (safe, Some(LIFETIME_MS), true)];
+    for (level, stated, is_repeated) in cases {
+        let mut scene = scene(destination(|target| target.key_lives_ms = stated));
         scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(level));
         scene.node.apply_policies(&[("gates.yaml", GATES)]);
         let intent = accepted(&submit(&mut scene, "a"));
@@ -113,7 +114,7 @@ fn a_key_without_a_stated_lifetime_is_trusted_for_an_hour_after_the_first_call()
             scene.node.report_attempt(order.id, AttemptEnd::InDoubt);
             scene.node.wait_ms(HOUR_MS * 2 / 3);
         }
-        assert_eq!(scene.claim(intent).is_ok(), is_repeated, "level {level}");
+        assert_eq!(scene.claim(intent).is_ok(), is_repeated, "{stated:?} at level {level}");
     }
 }
 

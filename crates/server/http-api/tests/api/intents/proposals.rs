@@ -194,6 +194,7 @@ async fn a_hold_lasts_three_days_except_in_the_form_of_zehrava() {
         (json!({ "resource": "crm.import" }), 72),
         (json!({ "resource": "crm.import", "policy": "basic" }), 72),
         (json!({ "resource": "crm.import", "expires_in": "soon" }), 72),
+        (json!({ "resource": "crm.import", "expires_in": "1h" }), 1),
         (json!({ "destination": "crm.import" }), 72),
         (json!({ "destination": "crm.import", "policy": "basic" }), 1),
     ];
