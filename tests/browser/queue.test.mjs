@@ -213,6 +213,14 @@ test("a mixed queue", async (t) => {
         await checkScreen(page, "sign-in");
         const admin = await openPage(t, gate, { key: gate.keys.admin, hash: "#/freezes" });
         await press(admin, "Freeze …");
+        await admin.getByLabel("Resource, or a pattern").fill("misspelled");
+        await admin.getByLabel("Reason").fill("a slip");
+        await press(admin, "Freeze it");
+        await sees(admin, "The freeze is active, but may stop nothing");
+        await press(admin, "End freeze …");
+        await press(admin, "End the freeze");
+        await sees(admin, "The freeze has ended");
+        await press(admin, "Freeze …");
         await admin.getByLabel("Resource, or a pattern").fill("phone.*");
         await admin.getByLabel("Reason").fill("vendor outage");
         await checkScreen(admin, "freeze");

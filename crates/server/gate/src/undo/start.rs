@@ -29,9 +29,6 @@ use crate::undo::exceptions::{Excepted, leave_out};
 use crate::undo::plan::{Plan, Work, ids};
 use crate::undo::steps::Cutter;
 
-/// The time in which an undo must be approved and run.
-const EXPIRES_IN_MS: u64 = 24 * 60 * 60 * 1_000;
-
 const NOT_ALL_LATER_WRITES: &str = "Too many writes have followed to check them all. If one of the \
     older ones has set a value again, the undo does not notice.";
 
@@ -180,7 +177,6 @@ impl Gate {
             rollback_request(UNDO_RESOURCE.into(), IntentId(0), Value::Null, Map::new(), reason);
         request.proposal.undoes = None;
         request.proposal.action = planned.title();
-        request.proposal.expires_in_ms = EXPIRES_IN_MS;
         let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace)?;
         let candidate = Candidate::new(IntentId(0), caller, request, &in_force, None, self.now());
         let mut submit = candidate.submit().clone();

@@ -431,7 +431,8 @@ def _key_seconds(request: Request) -> float:
     seconds = _seconds(request.query["key_lifetime"])
     if seconds > KEY_SECONDS_MAX or not request.keys:
         raise Problem(400, "invalid_request", "key_lifetime needs a key, and is at most 90d")
-    return max(seconds, KEY_SECONDS)
+    hold = _seconds(request.body.get("expiresIn", "3d"))
+    return max(seconds, 2 * hold if seconds >= 30 * KEY_SECONDS else KEY_SECONDS)
 
 
 def _seconds(duration: str) -> float:

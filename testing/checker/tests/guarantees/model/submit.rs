@@ -6,8 +6,8 @@ use super::verdict::Severity;
 use super::{Check, Intent, Model};
 use crate::scenario::*;
 
-/// A rollback has the default expiry.
-const ROLLBACK_EXPIRY: Seconds = 3 * 24 * 3_600;
+/// A rollback and an undo have the default expiry.
+pub(super) const ROLLBACK_EXPIRY: Seconds = 3 * 24 * 3_600;
 
 impl Model {
     pub(super) fn submitted(

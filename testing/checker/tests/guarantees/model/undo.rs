@@ -5,11 +5,10 @@
 use super::Guarantee::{NoNeedlessHold, Undo};
 use super::intent::{Authority, Release};
 use super::people::CastVote;
+use super::submit::ROLLBACK_EXPIRY;
 use super::verdict::Verdict;
 use super::{Check, Intent, Model};
 use crate::scenario::*;
-
-const UNDO_EXPIRY: Seconds = 24 * 3_600;
 
 impl Model {
     pub(super) fn undo_started(
@@ -41,7 +40,7 @@ impl Model {
         undo.skipped_gates = self.gates_to_skip(&undo);
         undo.skipped_rules = self.rules_to_skip(&undo);
         undo.shown.quorum = self.quorum_of_undo(&undo, is_restricted, has_whole_rule);
-        undo.expires_at = now.time + UNDO_EXPIRY;
+        undo.expires_at = now.time + ROLLBACK_EXPIRY;
         // The starter may approve wherever a reviser may.
         undo.revisers.push(STARTER);
         self.intents.insert(name, undo);
