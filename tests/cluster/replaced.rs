@@ -130,6 +130,7 @@ async fn a_cluster_waits_for_an_operator_if_its_backup_has_vanished_during_an_ou
     let doctor = node.qgate(admin_key.trim(), &["doctor", "--json"]);
     let says_why = String::from_utf8_lossy(&doctor.stdout).contains("no backup of this cluster");
     assert!(says_why && !doctor.status.success(), "{doctor:?}");
+    assert!(!String::from_utf8_lossy(&doctor.stdout).contains("restored copy"), "{doctor:?}");
     assert!(!home.join("buckets/backup").exists());
 
     let warning = node.warning("backup_awaited").await;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use api::{CheckResult, DoctorCheck, DoctorRequest};
 use bucket::Bucket;
-use cluster_log::Examiner;
+use cluster_log::{Examiner, ProposeError};
 use futures::future::join_all;
 use gate::{Freshness, Gate, GateError, RuleReads};
 use ledger::query::{self, Read};
@@ -98,7 +98,7 @@ impl NodeDoctor {
             self.subjects(state, namespace, &run.request)
         });
         let (subjects, _) = read.await?;
-        let has_checked = self.gate.log().wait_for_successor_check().await.is_ok();
+        let checked = self.gate.log().wait_for_successor_check().await;
         let context = Context {
             gate: &self.gate,
             outbound: &self.outbound,
@@ -106,16 +106,24 @@ impl NodeDoctor {
             namespace: self.gate.namespace_name(namespace)?,
             shows_details: namespace == NamespaceId::DEFAULT,
             is_sender: run.sender == self.node.0,
-            may_connect: has_checked && self.gate.is_in_production(),
+            may_connect: checked.is_ok() && self.gate.is_in_production(),
         };
         let tried = subjects.iter().map(|subject| self.examine_one(&context, subject, deadline));
         let mut checks: Vec<_> = join_all(tried).await.into_iter().flatten().collect();
         if !context.may_connect {
-            let message =
-                "this cluster is a restored copy or may be replaced, so it connects nowhere";
+            let (message, cure) = if checked == Err(ProposeError::AwaitsBackup) {
+                (
+                    "this cluster awaits its backup, so it connects nowhere",
+                    "follow the warning in `qgate cluster status`",
+                )
+            } else {
+                (
+                    "this cluster is a restored copy or may be replaced, so it connects nowhere",
+                    "run `qgate doctor` on the cluster that is in production, or here after the \
+                     take-over that docs/guides/operate/recovery.md describes",
+                )
+            };
             let check = DoctorCheck::new("cluster", None, "mode", CheckResult::Warning, message);
-            let cure = "run `qgate doctor` on the cluster that is in production, or here after the \
-                        take-over that docs/guides/operate/recovery.md describes";
             checks.push(check.with_cure(cure));
         }
         Ok(checks)
@@ -194,7 +202,7 @@ impl Context<'_> {
     /// Whether the checks may go on to other systems. If not, it records why.
     pub(crate) fn may_connect(&self, checks: &mut Checks) -> bool {
         if !self.may_connect {
-            checks.stop("this cluster is not in production");
+            checks.stop("this cluster connects nowhere");
         }
         self.may_connect
     }

@@ -353,7 +353,10 @@ pub(crate) fn decided_by_another(id: &str, error: client::Error) -> Failure {
     let done = says(&["equal_intent_approved"]);
     let failure = Failure::from(error);
     if done {
-        return failure.next(format!("qgate intent reject {id}, or approve it with --repeat"));
+        return failure.next(format!(
+            "if both writes are meant, as for two tenants, approve it with --repeat; otherwise \
+             run `qgate intent reject {id}`"
+        ));
     }
     if stale {
         return failure.next(format!("review its current state: qgate intent show {id}"));

@@ -93,7 +93,8 @@ impl Core {
             if !self.is_in_service() {
                 return Err(ProposeError::OutOfService);
             }
-            if began.elapsed() >= BUCKET_WAIT_MAX && self.awaits_backup() {
+            let has_failed = matches!(self.backup.succession.lock().finding, Finding::Unknown(_));
+            if has_failed && self.awaits_backup() {
                 return Err(ProposeError::AwaitsBackup);
             }
             let more = if self.leader().is_some() { BUCKET_WAIT_MAX } else { Duration::ZERO };

@@ -158,6 +158,8 @@ async fn a_retried_intent_can_be_rejected_but_is_approved_only_once_its_look_up_
     let approve = format!("/v1/intents/{wanted}/approve");
     let refused = api.post(&approve, &api.reviewer, json!({})).await.is(409);
     assert_eq!(refused.text("error"), "lookup_unavailable");
+    let asked = api.get("/v1/queue/intents?mine=true", &api.reviewer).await.is(200);
+    assert_eq!(asked.body["total"], 0);
     api.post(&format!("/v1/intents/{unwanted}/reject"), &api.reviewer, json!({})).await.is(200);
 
     shop.is_up.store(true, Ordering::SeqCst);
