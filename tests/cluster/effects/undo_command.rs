@@ -47,6 +47,8 @@ async fn an_undo_restores_what_was_confirmed_and_can_be_repeated() {
     let mut node = Node::start(home.path(), LOOPBACK).await;
     let crm = Crm::start(&["a", "b", "c", "d"].map(|id| json!({ "id": id, "score": 70 }))).await;
     node.admin.send(destination(&crm)).await.unwrap();
+    let billing = Request::new(Method::Put, &["v1", "destinations", "billing"]);
+    node.admin.send(billing.yaml(b"kind: worker".to_vec())).await.unwrap();
     // Matching a channel reads the undo's row, even if the channel is for other resources.
     let channel = format!(
         "kind: slack\nurl: http://127.0.0.1:{}/unused\nresources: [billing]\n\
