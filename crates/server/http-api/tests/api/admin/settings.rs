@@ -148,7 +148,7 @@ environments:
 
 #[tokio::test]
 async fn only_a_destination_names_its_environment() {
-    let policy = "require_approval_over: 10\nenvironments: {staging: {require_approval_over: 99}}";
+    let policy = "auto_approve_under: 10\nenvironments: {staging: {auto_approve_under: 99}}";
     let api = TestApi::policed(&[("basic", policy)]).await;
     let path = format!("/v1/destinations/{}", basic(1)["destination"].as_str().unwrap());
     for (destination, records, expected) in [

@@ -164,7 +164,9 @@ async fn a_retried_intent_can_be_rejected_but_is_approved_only_once_its_look_up_
 
     shop.is_up.store(true, Ordering::SeqCst);
     lead_for_a_minute(&api).await;
-    api.post(&approve, &api.reviewer, json!({})).await.is(200);
+    let shown = api.get(&format!("/v1/intents/{wanted}"), &api.reviewer).await.is(200);
+    let digest = shown.text("approval_digest");
+    api.post(&approve, &api.reviewer, json!({ "digest": digest })).await.is(200);
     assert_eq!(execute(&api, &wanted).await, Value::Null);
 }
 
