@@ -33,7 +33,15 @@ pub async fn newer_backup(
         cluster_id: restored.old_cluster_id.clone(),
         created_at: restored.old_created_at,
     };
-    let last = folder.last_segment().await?;
+    let mut last = folder.last_segment().await?;
+    // A leader may have stopped between a segment and its head.
+    loop {
+        match folder.segment(last + 1).await {
+            Ok(_) => last += 1,
+            Err(BackupError::Missing(_)) => break,
+            Err(error) => return Err(error),
+        }
+    }
     let catalog = if last > 0 { folder.segment(last).await?.catalog } else { Catalog::default() };
     let others = histories::relatives(&folder, &catalog.ancestors).await?;
     let own = History { folder, last, catalog };

@@ -137,8 +137,14 @@ async fn only_a_long_outage_makes_a_node_wait_for_the_bucket() {
 async fn a_backup_is_newer_by_its_term_its_length_or_a_take_over() {
     let site = Site::new();
     let old = site.create(1).await;
+    let heads = site.objects("/head/");
     propose(&old, create_namespace(2)).await;
+    backed_up(&old).await;
     stop(old).await;
+    // The newest segment counts even if its head was never uploaded.
+    for head in site.objects("/head/").iter().filter(|head| !heads.contains(head)) {
+        fs::remove_file(head).unwrap();
+    }
     let equal = site.restore(2, None).await.unwrap();
     let newer_than = async |survivor: &Restored| {
         let found = newer_backup(site.settings.bucket.clone(), &site.key, survivor).await;
