@@ -7,8 +7,8 @@ use qgate_terminal::failure::Failure;
 use qgate_terminal::output::{Output, note};
 
 use crate::config::Config;
+use crate::config::egress::outward;
 use crate::replication::archive_settings;
-use crate::serve::outward;
 
 const OBJECTS_PER_REPORT: usize = 256;
 const LISTED_MAX: usize = 50;

@@ -16,7 +16,7 @@ use types::LogTime;
 
 use crate::config::Config;
 use crate::config::backup::invalid_bucket;
-use crate::serve::outward;
+use crate::config::egress::outward;
 
 const REPORT_EVERY: Duration = Duration::from_secs(2);
 

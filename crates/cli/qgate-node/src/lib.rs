@@ -20,7 +20,6 @@ mod restore;
 mod serve;
 #[cfg(target_os = "linux")]
 mod service_manager;
-mod take_over;
 
 pub use crate::backup_checks::{check_backup, rehearse};
 pub use crate::init::{InitArgs, init};

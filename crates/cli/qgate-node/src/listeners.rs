@@ -7,12 +7,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt as _;
 use grpc_api::Http;
 use http_api::HttpServer;
 use qgate_terminal::failure::Failure;
 use tls::Entrance;
 use tokio::net::TcpListener;
-use tokio::sync::watch;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::{Instant, sleep};
 
@@ -106,29 +106,18 @@ impl Listeners {
     pub(crate) async fn serve(
         self,
         server: HttpServer,
-        stopping: watch::Receiver<bool>,
+        stopping: impl Future<Output = ()> + Send + 'static,
     ) -> io::Result<()> {
-        let http =
-            server.clone().serve(self.http.socket, self.http.entrance, told_to(stopping.clone()));
+        let stopping = stopping.shared();
+        let http = server.clone().serve(self.http.socket, self.http.entrance, stopping.clone());
         let Some(listener) = self.grpc else { return http.await };
         let address = listener.socket.local_addr().map(|address| address.to_string());
         tracing::info!(target: LOG_TARGET, grpc = address.unwrap_or_default(), "serving gRPC");
         let behind = Http::new(server.routes(), server.intake(), server.excess());
-        let grpc = grpc_api::serve(
-            listener.socket,
-            listener.entrance,
-            behind,
-            Box::pin(told_to(stopping)),
-        );
+        let grpc = grpc_api::serve(listener.socket, listener.entrance, behind, Box::pin(stopping));
         tokio::try_join!(http, grpc)?;
         Ok(())
     }
-}
-
-/// Resolves when the node is told to stop.
-pub(crate) async fn told_to(mut stopping: watch::Receiver<bool>) {
-    // An error means that the node has stopped, which is the same.
-    let _ = stopping.wait_for(|stop| *stop).await;
 }
 
 /// Why a node without its listeners does not continue.

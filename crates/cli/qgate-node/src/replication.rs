@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use cluster_keys::join_token;
 use cluster_keys::seal::DataKey;
+use node::Egress;
 use qgate_terminal::authority_dir::PeerTls;
 use qgate_terminal::failure::Failure;
 use qgate_terminal::files;
@@ -13,7 +14,6 @@ use replica::{BackupSettings, Begin, JoinPlan, StartError};
 use tls::{Files, Identity};
 use types::{LogTime, NodeId};
 
-use crate::config::egress::Egress;
 use crate::config::{Config, Join, Profile, disk_limits};
 
 /// Bytes of the file with a join token.

@@ -11,10 +11,7 @@ use std::time::Duration;
 
 use clap::Args;
 use cluster_log::Log as _;
-use doctor::NodeDoctor;
-use executor::lookups::{self, Lookups};
-use gate::{Freshness, Gate, Settings};
-use http_api::HttpConfig;
+use gate::Freshness;
 use ledger::query;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::files;
@@ -27,18 +24,17 @@ use qgate_terminal::signals::StopSignals;
 use qgate_terminal::trace_export::TraceExport;
 use replica::{Replica, is_unfinished};
 use tokio::net::TcpListener;
-use tokio::sync::watch;
-use tokio::task::JoinHandle;
+use tokio::task::JoinSet;
 use types::NodeId;
 
-use crate::config::egress::{Egress, unusable};
+use crate::config::egress::outward;
 use crate::config::{Config, sign_in};
 use crate::keys::admin_recovery;
 use crate::keys::audit_key;
 use crate::keys::data_key;
 use crate::keys::first_key::FirstKeyFile;
 use crate::listeners;
-use crate::listeners::{Listener, Listeners, RELOAD_EVERY, told_to};
+use crate::listeners::{Listener, Listeners, RELOAD_EVERY};
 use crate::metrics_listener::MetricsListener;
 use crate::old_uploads::OldUploads;
 use crate::open_files;
@@ -47,7 +43,6 @@ use crate::replication::{
 };
 #[cfg(target_os = "linux")]
 use crate::service_manager;
-use crate::take_over::{TakeOver, once_serving};
 
 /// The name of this module in log lines and filters.
 const LOG_TARGET: &str = "qgate::commands::serve";
@@ -167,8 +162,9 @@ async fn run(args: ServeArgs) -> Outcome {
         Some(port) => Some(MetricsListener::new(Listener::open("metrics", port).await?)?),
         None => None,
     };
-    let node = Node::start(&config, peers).await?;
-    let metrics = metrics.map(|listener| listener.open(config.node.id, &node.gate, &node.replica));
+    let mut node = Node::start(&config, peers).await?;
+    let metrics =
+        metrics.map(|listener| listener.open(config.node.id, node.running.gate(), &node.replica));
     let served = match node.open(&config).await {
         Ok(()) => node.serve(&config, Listeners { http, grpc }, &mut stop).await,
         Err(failure) => Err(failure),
@@ -202,27 +198,14 @@ async fn run(args: ServeArgs) -> Outcome {
     Ok(Exit::Done)
 }
 
-/// Where calls and notifications may go, and with which secrets.
-pub(crate) fn outward(config: &Config) -> Result<Egress, Failure> {
-    let Config { outbound, secrets, sinks, audit, base, .. } = config;
-    let outward = Egress::of(outbound, secrets, sinks, base);
-    outward.and_then(|all| all.with_witnesses(&audit.witnesses)).map_err(unusable)
-}
-
-/// A running node without its listeners.
+/// A running node and its replica, without its listeners.
 struct Node {
     id: u64,
     replica: Arc<Replica>,
-    gate: Arc<Gate>,
-    outward: Egress,
+    running: node::Node,
     issuers: Arc<oidc::Issuers>,
-    doctor: Arc<NodeDoctor>,
-    /// Stopped after the listeners, so that effects of accepted requests still go out.
-    outgoing: watch::Sender<bool>,
-    /// What the executor shares with the look-ups.
-    calls: Arc<executor::Context>,
-    stopping: watch::Sender<bool>,
-    tasks: Vec<JoinHandle<()>>,
+    /// Reloads the certificate for other nodes until it is dropped.
+    _reloading: JoinSet<()>,
 }
 
 impl Node {
@@ -231,19 +214,18 @@ impl Node {
         let outward = outward(config)?;
         let issuers = sign_in::issuers(config, &outward)?;
         let backup = backup_settings(config, &outward)?;
-        let for_doctor = outward.for_doctor(backup.as_ref().map(|backup| backup.bucket.clone()));
-        let archiving = archive_settings(config, &outward)?;
+        let bucket = backup.as_ref().map(|backup| backup.bucket.clone());
+        let archive = archive_settings(config, &outward)?;
         if let Some(warning) = archive_warning(config) {
             tracing::warn!(target: LOG_TARGET, "{warning}");
         }
         let has_data = check_data(config)?;
         let may_make_key = !has_data && config.cluster.join.is_none();
         let data_key = data_key::load(&config.data_key_file, may_make_key)?;
-        let id = NodeId(config.node.id);
         let identity = identity(config)?;
-        let mut tasks = Vec::new();
+        let mut reloading = JoinSet::new();
         if let Some(identity) = &identity {
-            tasks.push(tokio::spawn(identity.watch(RELOAD_EVERY)));
+            reloading.spawn(identity.watch(RELOAD_EVERY));
         }
         let mut settings = replica_config(config, &data_key, identity, has_data)?;
         settings.backup = backup;
@@ -257,56 +239,26 @@ impl Node {
             files::replace(&mark(&config.data_dir), text, Readable::All)
                 .map_err(|error| Failure::refused(error.to_string()))?;
         }
-        let settings = Settings {
+        let settings = node::Settings {
+            id: NodeId(config.node.id),
+            version: env!("CARGO_PKG_VERSION"),
             open_registration: config.registration.open,
             data_key,
-            documents: outward.checks(),
-            witnesses: outward.witness_keys(),
+            audit_key: audit_key::load(&config.data_dir)?,
+            audit_is_public: config.audit.public,
+            drain: Duration::from_secs(config.executor_drain_seconds),
+            archive,
+            backup: bucket,
         };
-        let gate = Gate::new(replica.clone(), id, settings);
-        tasks.push(tokio::spawn(gate.clone().run_upgrade()));
-        tasks.push(match archiving {
-            Some(settings) => {
-                once_serving(&gate, archive::Archiver::new(gate.clone(), settings).run())
-            }
-            None => once_serving(&gate, archive::watch_unconfigured(gate.clone())),
-        });
-        let (client, secrets) = outward.client();
-        let drain = Duration::from_secs(config.executor_drain_seconds);
-        let calls =
-            Arc::new(executor::Context { drain, ..executor::Context::new(client, secrets) });
-        tasks.push(tokio::spawn(lookups::install(&gate, Lookups::new(calls.clone()))));
-        let stopping = watch::Sender::new(false);
-        tasks
-            .push(once_serving(&gate, gate::run_tick(gate.clone(), told_to(stopping.subscribe()))));
-        tasks.push(tokio::spawn(gate.clone().run_watch()));
-        tasks.push(once_serving(&gate, gate::run_lookup_retries(gate.clone())));
-        tasks.push(once_serving(&gate, gate::run_sweeps(gate.clone())));
-        tasks.push(once_serving(&gate, gate::undo::run_undos(gate.clone())));
-        if traces::is_enabled() {
-            tasks.push(tokio::spawn(gate::run_hold_spans(gate.clone())));
-        }
-        let key = audit_key::load(&config.data_dir)?;
-        let stop = told_to(stopping.subscribe());
-        tasks.push(once_serving(&gate, gate::run_checkpoints(gate.clone(), key, stop)));
-        Ok(Self {
-            id: config.node.id,
-            replica,
-            doctor: NodeDoctor::install(gate.clone(), id, for_doctor),
-            gate,
-            outward,
-            issuers,
-            outgoing: watch::Sender::new(false),
-            calls,
-            stopping,
-            tasks,
-        })
+        let running = node::Node::start(replica.clone(), settings, outward);
+        Ok(Self { id: config.node.id, replica, running, issuers, _reloading: reloading })
     }
 
     /// Waits for a leader; gives a new cluster its first admin and shows the key once. The key is
     /// on disk before it is proposed to the cluster.
     async fn open(&self, config: &Config) -> Result<(), Failure> {
-        data_key::check_members(&self.replica, &self.gate.settings().data_key).await?;
+        let gate = self.running.gate();
+        data_key::check_members(&self.replica, &gate.settings().data_key).await?;
         let cannot = |what: String| Failure::refused(format!("node {} {what}", self.id));
         let found = tokio::select! {
             found = self.replica.wait_for_leader(LEAD_WITHIN) => found,
@@ -329,7 +281,7 @@ impl Node {
             return Ok(());
         }
         let has_admin = is_created || {
-            let read = self.gate.read(Freshness::default(), |state, _| Ok(query::cluster(state)?));
+            let read = gate.read(Freshness::default(), |state, _| Ok(query::cluster(state)?));
             let read = read.await;
             read.map_err(|error| cannot(format!("cannot read its state: {error}")))?.0.is_some()
         };
@@ -345,12 +297,12 @@ impl Node {
         }
         let failed = |error| cannot(format!("cannot store the first admin's key: {error}"));
         let key = file.read_or_make().map_err(failed)?;
-        let cluster_id = self.gate.log().status().cluster_id;
-        let made = self.gate.bootstrap(&cluster_id, &key).await.map_err(|error| {
+        let cluster_id = gate.log().status().cluster_id;
+        let made = gate.bootstrap(&cluster_id, &key).await.map_err(|error| {
             cannot(format!("cannot tell whether it has an admin: {error}"))
                 .next(format!("start it again to finish; the admin's key is in {shown}"))
         })?;
-        if made || self.gate.authenticate(key.reveal()).is_ok() {
+        if made || gate.authenticate(key.reveal()).is_ok() {
             line(&format!("admin key, shown once: {}", key.reveal()));
             if config.admin_key_file.is_none() {
                 line(&format!("it is also in {shown}; {TAKE_AWAY}"));
@@ -361,7 +313,7 @@ impl Node {
 
     /// Serves until a signal or a fault ends it; requests in flight are answered first.
     async fn serve(
-        &self,
+        &mut self,
         config: &Config,
         sockets: Listeners,
         stop: &mut StopSignals,
@@ -374,22 +326,15 @@ impl Node {
             version = env!("CARGO_PKG_VERSION"),
             "serving"
         );
-        let recovery = admin_recovery::serve(&self.gate, &config.data_dir);
-        let old_uploads = OldUploads { gate: self.gate.clone(), config: config.clone() };
-        let outside = http_api::Outside {
+        let gate = self.running.gate().clone();
+        let recovery = admin_recovery::serve(&gate, &config.data_dir);
+        let old_uploads = OldUploads { gate: gate.clone(), config: config.clone() };
+        let server = self.running.open(node::Inbound {
             issuers: self.issuers.clone(),
             proxies: config.proxies().expect("the configuration was checked"),
-            channels: Some(self.outward.channels()),
             old_cluster: Some(Arc::new(old_uploads)),
-            doctor: Some(self.doctor.clone()),
-        };
-        let config =
-            HttpConfig { version: env!("CARGO_PKG_VERSION"), audit_is_public: config.audit.public };
-        let (gate, replica) = (self.gate.clone(), self.replica.clone());
-        let take_over = TakeOver { gate, replica, stopping: self.outgoing.subscribe() };
-        let outgoing = self.outward.start(&take_over, self.calls.clone());
-        let server = http_api::HttpServer::with_outside(self.gate.clone(), config, outside);
-        let mut server = tokio::spawn(sockets.serve(server, self.stopping.subscribe()));
+        });
+        let mut server = tokio::spawn(sockets.serve(server, self.running.stopping()));
         #[cfg(target_os = "linux")]
         service_manager::serving();
         let ended = tokio::select! {
@@ -402,27 +347,21 @@ impl Node {
             reason = self.replica.failed() => Err(self.failed(&reason)),
             never = recovery => match never {},
             ended = &mut server => {
-                outgoing.iter().for_each(JoinHandle::abort);
+                self.running.abort_calls().await;
                 return Err(listeners::ended(ended));
             }
         };
         if ended.is_ok() {
             self.replica.hand_over().await;
         }
-        self.stopping.send_replace(true);
+        self.running.begin_to_stop();
         let server = server.await;
-        self.outgoing.send_replace(true);
-        if ended.is_err() {
+        if ended.is_ok() {
+            self.running.drain().await;
+        } else {
             // The log accepts no more reports, so calls in flight are in doubt already: the sooner
             // this process exits, the sooner the next start records that.
-            outgoing.iter().for_each(JoinHandle::abort);
-        }
-        for task in outgoing {
-            if let Err(error) = task.await
-                && !error.is_cancelled()
-            {
-                tracing::error!(target: LOG_TARGET, node = self.id, %error, "a task panicked");
-            }
+            self.running.abort_calls().await;
         }
         match server {
             Ok(Ok(())) => ended,
@@ -445,13 +384,9 @@ impl Node {
     }
 
     async fn stop(self) {
-        self.stopping.send_replace(true);
+        self.running.begin_to_stop();
         self.replica.shutdown().await;
-        for task in self.tasks {
-            // The watch waits for a log that we hold.
-            task.abort();
-            let _ = task.await;
-        }
+        self.running.stop().await;
     }
 }
 

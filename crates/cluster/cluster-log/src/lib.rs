@@ -437,6 +437,11 @@ pub trait Log: Send + Sync + 'static {
         Box::pin(std::future::ready(Ok(())))
     }
 
+    /// Waits a few seconds at most, until the continuous backup has all that is applied here.
+    fn wait_for_upload(&self) -> BoxFuture<'_, ()> {
+        Box::pin(std::future::ready(()))
+    }
+
     /// A fatal fault: this node gives up leadership and exits with this reason.
     fn give_up(&self, why: String) {
         tracing::error!(why, "fatal fault, but this log has no node to stop");

@@ -153,6 +153,11 @@ impl Log for Replica {
         Box::pin(self.core.wait_for_successor_check())
     }
 
+    fn wait_for_upload(&self) -> BoxFuture<'_, ()> {
+        let applied = self.core.listeners.progress.borrow().index.0;
+        Box::pin(self.core.wait_for_upload(applied))
+    }
+
     fn back_up(&self) -> BoxFuture<'_, Result<Backup, ChangeError>> {
         Box::pin(back_up::back_up(&self.core))
     }

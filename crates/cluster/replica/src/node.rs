@@ -9,7 +9,7 @@ use std::sync::atomic::AtomicU32;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use cluster_log::ProposeError;
+use cluster_log::{Log as _, ProposeError};
 use futures::future::{BoxFuture, join_all};
 use openraft::Raft;
 use openraft::async_runtime::watch::WatchReceiver as _;
@@ -266,12 +266,6 @@ impl Replica {
     #[must_use]
     pub fn is_damaged(&self) -> bool {
         self.core.look.bars.lock().unfit == Some(StateFault::Damaged)
-    }
-
-    /// Waits a few seconds at most until the continuous backup has all that is applied here.
-    pub async fn wait_for_upload(&self) {
-        let applied = self.core.listeners.progress.borrow().index.0;
-        self.core.wait_for_upload(applied).await;
     }
 
     /// Stops the node: answers what waits, and releases the disk.

@@ -11,12 +11,11 @@ use std::{fs, io};
 
 use client::{Endpoint, Settings, TlsFiles};
 use qgate_node::config::archiving::Archive;
-use qgate_node::config::egress::Outbound;
 use qgate_node::config::secret_sources::Secret;
-use qgate_node::config::sink_files::Sinks;
 use qgate_node::config::{
     Audit, Cluster, Config, Http, Join, ListenerTls, Node, Peer, Registration,
 };
+use qgate_node::config::{Outbound, Sinks};
 use qgate_terminal::authority_dir::PeerTls;
 use qgate_terminal::failure::Failure;
 use qgate_terminal::files;

@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::time::Duration;
 
+use node::Egress;
 use qgate_terminal::failure::Failure;
 use serde::Deserialize;
 use serde_json::json;
 
 use crate::config::backup::Backup;
-use crate::config::egress::Egress;
 use crate::config::object_storage::BucketSettings;
 
 /// The archive.

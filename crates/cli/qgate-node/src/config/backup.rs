@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::time::Duration;
 
+use node::Egress;
 use qgate_terminal::failure::Failure;
 use replica::BackupSettings;
 use serde::Deserialize;
 
-use crate::config::egress::Egress;
 use crate::config::object_storage::BucketSettings;
 
 /// With the time of an upload, this keeps the loss below five seconds.

@@ -9,18 +9,18 @@
 pub mod archiving;
 pub mod backup;
 pub(crate) mod disk_limits;
-pub mod egress;
+pub(crate) mod egress;
 mod listener;
 pub(crate) mod object_storage;
 pub mod secret_sources;
 pub(crate) mod sign_in;
-pub mod sink_files;
-pub(crate) mod witness_list;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use node::NamedWitness;
+pub use node::{Outbound, Sinks};
 use qgate_terminal::authority_dir::PeerTls;
 use qgate_terminal::files;
 use qgate_terminal::logging::Log;
@@ -33,11 +33,8 @@ use types::limits::{
 };
 use types::text;
 
-use crate::config::egress::Outbound;
 pub use crate::config::listener::{Http, ListenerTls};
 use crate::config::secret_sources::Secret;
-use crate::config::sink_files::Sinks;
-use crate::config::witness_list::NamedWitness;
 
 mod errors;
 mod writer;

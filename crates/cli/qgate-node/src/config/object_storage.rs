@@ -7,10 +7,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bucket::{Access, AccessKey, Bucket, Credentials, Login, Provider, Retries};
+use node::Egress;
 use outbound::{SecretSource, ValueSource};
 use serde::Deserialize;
-
-use crate::config::egress::Egress;
 
 /// A bucket of S3, Google Cloud Storage or Azure, or a directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, schemars::JsonSchema)]

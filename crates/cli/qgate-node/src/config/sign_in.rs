@@ -6,13 +6,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use node::Egress;
 use oidc::{Issuer, Issuers, Provider, SECRET_NAMESPACE, WorkloadSettings};
+use outbound::Roots;
 use outbound::{AddressRule, check_url};
 use qgate_terminal::failure::Failure;
 use types::limits::WORKLOAD_ISSUERS_MAX;
 
-use crate::config::Config;
-use crate::config::egress::Egress;
+use crate::config::{Config, egress};
 
 /// Characters of the name of an issuer for workloads.
 const NAME_CHARS_MAX: usize = 64;
@@ -64,8 +65,8 @@ pub(crate) fn issuers(config: &Config, outward: &Egress) -> Result<Arc<Issuers>,
     for (name, settings) in &config.workload_issuers {
         let (client, secrets) = match &settings.ca_file {
             None => outward.client(),
-            Some(file) => outward
-                .client_trusting(&config.base.join(file))
+            Some(file) => egress::with_file(Roots::none(), &config.base.join(file))
+                .map(|roots| outward.client_trusting(roots))
                 .map_err(|why| Failure::usage(format!("workload_issuers.{name}.ca_file: {why}")))?,
         };
         workloads.push(Issuer::for_workloads(name, settings.clone(), client, secrets));

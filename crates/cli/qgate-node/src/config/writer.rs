@@ -6,7 +6,7 @@ use std::path::Path;
 use qgate_terminal::authority_dir::PeerTls;
 use qgate_terminal::logging::LogFormat;
 
-use super::{Audit, Cluster, Config, Join, Peer, Profile, disk_limits, sign_in, witness_list};
+use super::{Audit, Cluster, Config, Join, Peer, Profile, disk_limits, sign_in};
 
 impl Config {
     /// The file that [`Config::load`] reads as this.
@@ -68,7 +68,7 @@ impl Config {
         text.push_str(&format!("registration: {{open: {}}}\n", self.registration.open));
         text.push_str(&sign_in::to_yaml(self));
         let Audit { public, witnesses } = &self.audit;
-        let witnesses = witness_list::to_yaml(witnesses);
+        let witnesses = serde_json::json!(witnesses);
         text.push_str(&format!("audit: {{public: {public}, witnesses: {witnesses}}}\n"));
         let format = match self.log.format {
             LogFormat::Text => "text",

@@ -80,6 +80,11 @@ impl Exporter {
         metrics::with_local_recorder(&self.recorder, make)
     }
 
+    /// The recorder, to install it for one thread.
+    pub fn recorder(&self) -> &dyn metrics::Recorder {
+        &self.recorder
+    }
+
     /// `GET /metrics`, to be called in process.
     pub fn router(&self, samplers: Samplers) -> axum::Router {
         self.routes(samplers).into_service()

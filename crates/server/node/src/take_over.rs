@@ -6,20 +6,14 @@ use std::time::Duration;
 
 use gate::Gate;
 use ledger::query::{self, ClusterMode};
-use replica::Replica;
 use tokio::sync::watch;
-use tokio::task::JoinHandle;
-
-use crate::listeners::told_to;
 
 /// The shortest pause between two looks at the cluster's mode.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Holds back the tasks that act on other systems.
-#[derive(Clone)]
 pub(crate) struct TakeOver {
     pub(crate) gate: Arc<Gate>,
-    pub(crate) replica: Arc<Replica>,
     pub(crate) stopping: watch::Receiver<bool>,
 }
 
@@ -62,19 +56,25 @@ impl TakeOver {
         }
         if was_copy {
             // Otherwise, the next restore could pass over a cluster that has already written.
-            self.replica.wait_for_upload().await;
+            self.gate.log().wait_for_upload().await;
         }
     }
 }
 
-/// Starts a task that proposes commands, as soon as the feature level lets this node serve.
-pub(crate) fn once_serving(
+/// Runs a task that proposes commands, as soon as the feature level lets this node serve.
+pub(crate) fn once_serving<T: Future<Output = ()>>(
     gate: &Arc<Gate>,
-    task: impl Future<Output = ()> + Send + 'static,
-) -> JoinHandle<()> {
+    task: T,
+) -> impl Future<Output = ()> + use<T> {
     let gate = gate.clone();
-    tokio::spawn(async move {
+    async move {
         gate.until_serving().await;
         task.await;
-    })
+    }
+}
+
+/// Resolves when the node is told to stop.
+pub(crate) async fn told_to(mut stopping: watch::Receiver<bool>) {
+    // An error means that the node has stopped, which is the same.
+    let _ = stopping.wait_for(|stop| *stop).await;
 }

@@ -3,16 +3,15 @@
 //! Invariant: each has one name and one key, at an address to which the node may connect.
 
 use outbound::{AddressRule, check_url};
-use serde::Deserialize;
-use serde_json::json;
+use serde::{Deserialize, Serialize};
 use tlog::{WitnessKey, WitnessKeyError};
 use types::limits::{WITNESS_NAME_BYTES_MAX, WITNESSES_MAX};
 use witnesses::Witness;
 
 /// A server that cosigns the checkpoints of the audit log.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize, schemars::JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct NamedWitness {
+pub struct NamedWitness {
     /// The witness's public key, as `NAME+ID+KEY`.
     key: String,
     /// The witness's URL, without `/add-checkpoint`.
@@ -51,13 +50,6 @@ pub(crate) fn read(
     Ok(witnesses)
 }
 
-/// As the configuration writes them.
-pub(crate) fn to_yaml(named: &[NamedWitness]) -> String {
-    // JSON is YAML.
-    let named = named.iter().map(|NamedWitness { key, url }| json!({ "key": key, "url": url }));
-    serde_json::Value::from_iter(named).to_string()
-}
-
 #[cfg(test)]
 mod tests {
     use gate::SigningKey;
@@ -94,7 +86,8 @@ mod tests {
                 Ok(read) => assert_eq!((read.len(), fault), (named.len(), "")),
                 Err(why) => assert!(!fault.is_empty() && why.contains(fault), "{why}"),
             }
-            let again: Vec<NamedWitness> = serde_yaml::from_str(&to_yaml(&named)).unwrap();
+            let written = serde_json::to_string(&named).unwrap();
+            let again: Vec<NamedWitness> = serde_yaml::from_str(&written).unwrap();
             assert_eq!(again, named);
         }
     }

@@ -43,7 +43,7 @@ impl Sinks {
     }
 
     /// As the configuration writes it; empty without files.
-    pub(crate) fn to_yaml(&self) -> String {
+    pub fn to_yaml(&self) -> String {
         if self.files.is_empty() {
             return String::new();
         }
