@@ -10,6 +10,7 @@ mod take_over;
 use std::sync::Arc;
 use std::time::Duration;
 
+use archive::Archiver;
 use bucket::Bucket;
 use cluster_keys::seal::DataKey;
 use cluster_log::Log;
@@ -76,49 +77,53 @@ pub struct Node {
 impl Node {
     /// Creates the gate, and starts the tasks that keep its ledger going.
     pub fn start(log: Arc<dyn Log>, settings: Settings, egress: Egress) -> Self {
-        let Settings { id, version, audit_is_public, drain, .. } = settings;
-        let gate_settings = gate::Settings {
-            open_registration: settings.open_registration,
-            data_key: settings.data_key,
-            documents: egress.checks(),
-            witnesses: egress.witness_keys(),
-        };
-        let gate = Gate::new(log, id, gate_settings);
-        let (client, secrets) = egress.client();
-        let calls =
-            Arc::new(executor::Context { drain, ..executor::Context::new(client, secrets) });
-        let stopping = watch::Sender::new(false);
+        let mut node = Self::passive(log, &settings, egress);
+        let Self { gate, calls, tasks, stopping, .. } = &mut node;
         let stop = || told_to(stopping.subscribe());
-
-        let mut tasks = JoinSet::new();
         tasks.spawn(gate.clone().run_upgrade());
         match settings.archive {
             Some(archive) => {
-                let archiver = archive::Archiver::new(gate.clone(), archive);
-                tasks.spawn(once_serving(&gate, archiver.run()))
+                tasks.spawn(once_serving(gate, Archiver::new(gate.clone(), archive).run()))
             }
-            None => tasks.spawn(once_serving(&gate, archive::watch_unconfigured(gate.clone()))),
+            None => tasks.spawn(once_serving(gate, archive::watch_unconfigured(gate.clone()))),
         };
-        tasks.spawn(lookups::install(&gate, Lookups::new(calls.clone())));
-        tasks.spawn(once_serving(&gate, gate::run_tick(gate.clone(), stop())));
-        tasks.spawn(gate.clone().run_watch());
-        tasks.spawn(once_serving(&gate, gate::run_lookup_retries(gate.clone())));
-        tasks.spawn(once_serving(&gate, gate::run_sweeps(gate.clone())));
-        tasks.spawn(once_serving(&gate, gate::undo::run_undos(gate.clone())));
+        tasks.spawn(lookups::install(gate, Lookups::new(calls.clone())));
+        tasks.spawn(once_serving(gate, gate::run_tick(gate.clone(), stop())));
+        tasks.spawn(once_serving(gate, gate::run_lookup_retries(gate.clone())));
+        tasks.spawn(once_serving(gate, gate::run_sweeps(gate.clone())));
+        tasks.spawn(once_serving(gate, gate::undo::run_undos(gate.clone())));
         if traces::is_enabled() {
             tasks.spawn(gate::run_hold_spans(gate.clone()));
         }
         let checkpoints = gate::run_checkpoints(gate.clone(), settings.audit_key, stop());
-        tasks.spawn(once_serving(&gate, checkpoints));
+        tasks.spawn(once_serving(gate, checkpoints));
+        node
+    }
+
+    /// A node that answers requests, but proposes nothing by itself and reads no look-ups. It lets
+    /// a test decide on every log entry.
+    pub fn passive(log: Arc<dyn Log>, settings: &Settings, egress: Egress) -> Self {
+        let Settings { id, version, open_registration, audit_is_public, drain, .. } = *settings;
+        let gate_settings = gate::Settings {
+            open_registration,
+            data_key: settings.data_key.clone(),
+            documents: egress.checks(),
+            witnesses: egress.witness_keys(),
+        };
+        let gate = Gate::new(log, id, gate_settings);
+        let mut tasks = JoinSet::new();
+        tasks.spawn(gate.clone().run_watch());
+        let (client, secrets) = egress.client();
+        let for_doctor = egress.for_doctor(settings.backup.clone());
         Self {
             id,
-            doctor: NodeDoctor::install(gate.clone(), id, egress.for_doctor(settings.backup)),
+            doctor: NodeDoctor::install(gate.clone(), id, for_doctor),
             gate,
             egress,
             http: HttpConfig { version, audit_is_public },
-            calls,
+            calls: Arc::new(executor::Context { drain, ..executor::Context::new(client, secrets) }),
             tasks,
-            stopping,
+            stopping: watch::Sender::new(false),
             senders: JoinSet::new(),
             draining: watch::Sender::new(false),
         }
@@ -141,16 +146,20 @@ impl Node {
         senders.spawn(later().then(notifier::run(gate(), egress.channels(), draining())));
         senders.spawn(later().then(notifier::run_sinks(gate(), egress.sinks(), draining())));
         senders.spawn(later().then(witnesses::run(gate(), egress.witnesses(), draining())));
+        self.routes(inbound)
+    }
 
+    /// The routes alone.
+    pub fn routes(&self, inbound: Inbound) -> HttpServer {
         let Inbound { issuers, proxies, old_cluster } = inbound;
         let outside = http_api::Outside {
             issuers,
             proxies,
             old_cluster,
-            channels: Some(egress.channels()),
+            channels: Some(self.egress.channels()),
             doctor: Some(self.doctor.clone()),
         };
-        HttpServer::with_outside(gate(), self.http, outside)
+        HttpServer::with_outside(self.gate.clone(), self.http, outside)
     }
 
     /// Resolves when the node begins to stop. Its listeners wait for this.
