@@ -22,8 +22,6 @@ mod machine;
 mod measure;
 #[path = "common/numbers.rs"]
 mod numbers;
-#[path = "../tests/support/ports.rs"]
-mod ports;
 #[path = "one_node/postgres.rs"]
 mod postgres;
 #[path = "common/postgres_server.rs"]

@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use rustix::process::Signal;
 use serde_json::Value;
+use test_support::ports::base_port;
 
 use crate::callers::{Submits, lead_id};
 use crate::load::Numbers;
-use crate::ports::base_port;
 use crate::process::Owned;
 
 /// Time-out of the start.

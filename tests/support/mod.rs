@@ -4,79 +4,36 @@
 //! fails.
 #![allow(dead_code, unreachable_pub, reason = "each test uses its part of it")]
 
-pub mod authorization;
 pub mod cluster;
-pub mod crm;
-pub mod crms;
 pub mod delay;
 pub mod ground;
 pub mod history;
-pub mod http;
-pub mod link;
 pub mod load;
 pub mod node;
 pub mod operator;
-pub mod ports;
-pub mod postgres;
 pub mod regions;
 pub mod stored;
-pub mod target;
 
 use std::fmt::Write as _;
 use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Output, Stdio};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::path::Path;
+use std::process::{Command, Output};
+use std::time::Instant;
 
-use client::{Client, Endpoint, Request, Settings, Submitted};
-use rustix::process::{Pid, Signal, kill_process};
+use client::{Client, Endpoint, Request, Submitted};
 use serde_json::Value;
+#[allow(unused_imports, reason = "each test uses its part of it")]
+pub use test_support::{
+    DEADLINE, LOOK_EVERY, Process, authorization, client_settings, crm, crms, fixture, http,
+    incident, link, pid, ports, postgres, target, until,
+};
 use types::Digest;
-
-/// The deadline of every wait and request whose duration a test does not check. Only a failing test
-/// reaches it, so it is long enough for an unoptimised build on a slow and busy machine.
-pub const DEADLINE: Duration = Duration::from_secs(180);
-/// The polling interval.
-pub const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 /// Prints a line that the test harness does not capture: figures of a run.
 pub fn shown(line: &str) {
     _ = writeln!(std::io::stdout(), "{line}");
-}
-
-/// A process that does not outlive its test.
-pub struct Process(pub Child);
-
-impl Process {
-    pub fn start(command: &mut Command) -> Self {
-        Self(command.stdin(Stdio::null()).spawn().expect("the binary starts"))
-    }
-
-    /// Signals it and waits until it exits.
-    pub fn stop(&mut self, signal: Signal) -> ExitStatus {
-        kill_process(pid(self.0.id()), signal).expect("it runs");
-        self.wait()
-    }
-
-    pub fn wait(&mut self) -> ExitStatus {
-        until("the process ends", || self.0.try_wait().expect("it is ours"))
-    }
-}
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        if let Ok(None) = self.0.try_wait() {
-            let _ = kill_process(pid(self.0.id()), Signal::TERM);
-            let ends = Instant::now() + DEADLINE;
-            while matches!(self.0.try_wait(), Ok(None)) && Instant::now() < ends {
-                thread::sleep(LOOK_EVERY);
-            }
-            let _ = self.0.kill();
-        }
-    }
 }
 
 /// A running `qgate dev` and what it wrote into `dev.json`.
@@ -131,11 +88,6 @@ impl Dev {
         command.env("QGATE_API_KEY", self.text(key));
         command.args(words).output().unwrap()
     }
-}
-
-/// The settings of a client that waits until [`DEADLINE`].
-pub fn client_settings(endpoints: Vec<Endpoint>) -> Settings {
-    Settings { deadline: Some(DEADLINE), ..Settings::new(endpoints) }
 }
 
 /// Submits an intent that may take long, because it is large or one of very many.
@@ -199,22 +151,6 @@ pub fn log_file(data: &Path, name: &str) -> fs::File {
     fs::File::create(data.join(name)).unwrap()
 }
 
-pub fn pid(id: u32) -> Pid {
-    Pid::from_raw(i32::try_from(id).unwrap()).expect("a process id is not 0")
-}
-
-/// Polls until there is a result; fails at the deadline.
-pub fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let ends = Instant::now() + DEADLINE;
-    loop {
-        if let Some(found) = look() {
-            return found;
-        }
-        assert!(Instant::now() < ends, "{what}: not within {DEADLINE:?}");
-        thread::sleep(LOOK_EVERY);
-    }
-}
-
 /// Hexadecimal digits, different for each number, that compress to half their size.
 pub fn digits(number: usize, chars: usize) -> String {
     let mut text = String::with_capacity(chars);
@@ -224,14 +160,6 @@ pub fn digits(number: usize, chars: usize) -> String {
         write!(text, "{digest}").expect("memory takes it");
     }
     text
-}
-
-pub fn fixture(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fixtures/incident").join(name)
-}
-
-pub fn incident(name: &str) -> Value {
-    serde_json::from_slice(&fs::read(fixture(name)).unwrap()).unwrap()
 }
 
 /// Waits until a node says that it is ready.

@@ -1,57 +1,42 @@
 //! One `qgate serve` with a configuration of the test's own: killed, restarted, inspected.
 
 use std::fs;
-use std::future::Future;
+use std::ops::Deref;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use client::{Client, Endpoint, Error, Method, Refusal, Request};
+use client::{Client, Request};
 use rustix::process::{Signal, kill_process};
-use serde_json::{Value, json};
+use test_support::api::{Api, client_of};
+#[allow(unused_imports, reason = "each test uses its part of it")]
+pub use test_support::api::{LOOPBACK, eventually, refusal};
 
 use super::ports::base_port;
-use super::{DEADLINE, LOOK_EVERY, Process, client_settings, pid, qgate, until};
-
-/// Allows calls and webhooks to targets on loopback.
-pub const LOOPBACK: &str =
-    "outbound: {allow: [\"127.0.0.0/8\"], webhooks_allow: [\"127.0.0.0/8\"]}\n";
+use super::{DEADLINE, Process, pid, qgate, until};
 
 /// Otherwise each node of a test would write its ballast file.
 pub const NO_BALLAST: &str = "disk_ballast_bytes: 0\n";
 
-/// `phone.*` is called once per lead in five minutes; `crm.*` waits for a person.
-const GATES: &str = "\
-gates:
-  - name: calls
-    resource: phone.*
-    policies:
-      - idempotency_key: { window_seconds: 300, key: lead_id }
-  - name: guarded
-    resource: crm.*
-    policies:
-      - require_approval: always
-";
-
-/// The time-out of one long poll.
-const LOOK: Duration = Duration::from_secs(30);
-
 /// A node, and clients of its principals.
 pub struct Node {
     pub home: PathBuf,
-    pub http: String,
     metrics: String,
     process: Process,
     starts: u32,
-    pub admin: Client,
-    pub reviewer: Client,
-    pub agent: Client,
-    /// Of the reviewer and of the agent, for the command line.
-    pub keys: [String; 2],
+    api: Api,
+}
+
+impl Deref for Node {
+    type Target = Api;
+
+    fn deref(&self) -> &Api {
+        &self.api
+    }
 }
 
 impl Node {
-    /// Starts a node with more lines in its configuration; it has the gates of this module.
+    /// Starts a node with more lines in its configuration; it has the gates of [`Api`].
     pub async fn start(home: &Path, more: &str) -> Self {
         Self::start_under(home, more, &[]).await
     }
@@ -71,14 +56,8 @@ impl Node {
         let nobody = client_of(&http, None);
         ready(&nobody, &mut process, home).await;
         let key = fs::read_to_string(home.join("admin.key")).unwrap();
-        let admin = client_of(&http, Some(key.trim()));
-        let (reviewer, reviewer_key) = register(&http, &admin, "reviewer").await;
-        let (agent, agent_key) = register(&http, &admin, "agent").await;
-        let policies = json!({ "policies": { "gates": GATES } });
-        admin.put(&["v1", "policies"], &policies).await.unwrap();
-        let keys = [reviewer_key, agent_key];
-        let home = home.to_owned();
-        Self { home, http, metrics, process, starts: 1, admin, reviewer, agent, keys }
+        let api = Api::set_up(&http, key.trim()).await;
+        Self { home: home.to_owned(), metrics, process, starts: 1, api }
     }
 
     /// Restores this node's cluster in another directory, and starts the copy as node `id`.
@@ -100,8 +79,8 @@ impl Node {
         let admin_key = fs::read_to_string(self.home.join("admin.key")).unwrap();
         let [admin, reviewer, agent] =
             [admin_key.trim(), &self.keys[0], &self.keys[1]].map(|key| client_of(&http, Some(key)));
-        let (home, keys) = (home.to_owned(), self.keys.clone());
-        Self { home, http, metrics, process, starts: 1, admin, reviewer, agent, keys }
+        let api = Api { http, admin, reviewer, agent, keys: self.keys.clone() };
+        Self { home: home.to_owned(), metrics, process, starts: 1, api }
     }
 
     /// Waits until its continuous backup has everything that it has answered so far.
@@ -114,36 +93,6 @@ impl Node {
             (self.metric("gate_backup_age_seconds") < passed).then_some(())
         })
         .await;
-    }
-
-    /// Its status of the cluster.
-    pub async fn status(&self) -> Value {
-        self.admin.get(&["v1", "cluster"]).await.unwrap().body
-    }
-
-    /// Waits until its status has a warning, and returns the message.
-    pub async fn warning(&self, code: &str) -> String {
-        eventually(&format!("the status has {code}"), || async {
-            let status = self.status().await;
-            let found = status["warnings"].as_array()?.iter().find(|one| one["code"] == code)?;
-            Some(found["message"].as_str()?.to_owned())
-        })
-        .await
-    }
-
-    /// Ends its only freeze, once it has one, although another cluster may seem to run.
-    pub async fn take_over(&self) {
-        let freeze = eventually("the cluster is frozen", || async {
-            let freezes = self.admin.get(&["v1", "freezes"]).await.unwrap().body;
-            freezes["freezes"][0]["id"].as_str().map(str::to_owned)
-        });
-        let body = json!({ "even_if_old_cluster_runs": true });
-        self.admin.post(&["v1", "freezes", &freeze.await, "unfreeze"], &body).await.unwrap();
-    }
-
-    /// Another principal of a role.
-    pub async fn register(&self, role: &str) -> Client {
-        register(&self.http, &self.admin, role).await.0
     }
 
     /// Runs the command line with a key.
@@ -209,20 +158,6 @@ impl Node {
         command.arg("serve").arg("--config").arg(self.home.join("node.yaml")).output().unwrap()
     }
 
-    /// Its readiness report.
-    pub async fn ready_body(&self) -> Value {
-        self.agent.send(Request::get(&["readyz"]).anonymous()).await.unwrap().body
-    }
-
-    /// Waits until its HTTP listener is closed.
-    pub async fn listener_closed(&self) {
-        let address = self.http.trim_start_matches("http://").to_owned();
-        eventually("the HTTP listener is closed", || async {
-            tokio::net::TcpStream::connect(&address).await.is_err().then_some(())
-        })
-        .await;
-    }
-
     /// Changes its configuration, for the next start.
     pub fn configure(&self, change: impl Fn(String) -> String) {
         let path = self.home.join("node.yaml");
@@ -249,78 +184,6 @@ impl Node {
     /// Waits until its log contains this text. A node writes its log in the background.
     pub fn wait_for_log(&self, text: &str) {
         until(&format!("the node logs `{text}`"), || self.log().contains(text).then_some(()));
-    }
-
-    /// Puts a document of a destination or a channel.
-    pub async fn put(&self, kind: &str, name: &str, yaml: &str) {
-        self.admin.send(document(kind, name, yaml)).await.unwrap();
-    }
-
-    /// The refusal of such a document.
-    pub async fn refused(&self, kind: &str, name: &str, yaml: &str) -> Box<Refusal> {
-        refusal(self.admin.send(document(kind, name, yaml)).await)
-    }
-
-    /// Submits a payload as the agent; returns the id of what was allowed or held.
-    pub async fn submit(&self, resource: &str, payload: Value) -> String {
-        let intent = json!({ "resource": resource, "payload": payload });
-        let submitted = self.agent.submit(&intent, None).await.unwrap();
-        let status = submitted.answer.text("status").unwrap_or_default();
-        assert!(["approved", "pending_approval"].contains(&status), "{}", submitted.answer.body);
-        submitted.id
-    }
-
-    /// Waits until an intent is in a phase, and returns it.
-    pub async fn in_phase(&self, id: &str, phase: &str) -> Value {
-        let look = || async {
-            let seconds = format!("{}s", LOOK.as_secs());
-            let request = Request::get(&["v1", "intents", id]);
-            let request = request.query("wait", seconds).query("until", "done").patience(LOOK);
-            let body = self.agent.send(request).await.unwrap().body;
-            (body["phase"] == phase).then_some(body)
-        };
-        eventually(&format!("{id} is {phase}"), look).await
-    }
-
-    /// The events of one kind in an intent's audit trail, once there are some.
-    pub async fn trail(&self, id: &str, kind: &str) -> Vec<Value> {
-        let look = || async {
-            let trail = self.admin.get(&["v1", "intents", id, "audit"]).await.unwrap();
-            let mut rows = trail.body["events"].as_array().unwrap().clone();
-            rows.retain(|row| row["event_type"] == kind);
-            (!rows.is_empty()).then_some(rows)
-        };
-        eventually(&format!("{kind} of {id}"), look).await
-    }
-
-    /// The order of an intent's claim of this number, from 1.
-    pub async fn order(&self, id: &str, claim: usize) -> Value {
-        let claims = self.trail(id, "execution_claimed").await;
-        let execution = claims[claim - 1]["metadata"]["executionId"].as_str().unwrap();
-        self.agent.get(&["v1", "executions", execution]).await.unwrap().body
-    }
-}
-
-/// What a request was refused with.
-pub fn refusal(result: Result<client::ApiResponse, Error>) -> Box<Refusal> {
-    match result {
-        Err(Error::Refused(refusal)) => refusal,
-        other => panic!("not refused: {other:?}"),
-    }
-}
-
-/// Polls until there is a result; fails at the deadline.
-pub async fn eventually<T, F: Future<Output = Option<T>>>(
-    what: &str,
-    mut look: impl FnMut() -> F,
-) -> T {
-    let ends = Instant::now() + DEADLINE;
-    loop {
-        if let Some(found) = look().await {
-            return found;
-        }
-        assert!(Instant::now() < ends, "{what}: not within {DEADLINE:?}");
-        tokio::time::sleep(LOOK_EVERY).await;
     }
 }
 
@@ -351,21 +214,4 @@ async fn ready(client: &Client, process: &mut Process, home: &Path) {
         }
         assert!(Instant::now() < ends, "the node is not ready: {error}");
     }
-}
-
-fn client_of(http: &str, key: Option<&str>) -> Client {
-    let mut settings = client_settings(Endpoint::list(http).unwrap());
-    settings.key = key.map(str::to_owned);
-    Client::new(settings).unwrap()
-}
-
-async fn register(http: &str, admin: &Client, role: &str) -> (Client, String) {
-    let body = json!({ "name": format!("the-{role}"), "role": role });
-    let made = admin.post(&["v1", "agents", "register"], &body).await.unwrap();
-    let key = made.text("apiKey").unwrap().to_owned();
-    (client_of(http, Some(&key)), key)
-}
-
-fn document(kind: &str, name: &str, yaml: &str) -> Request {
-    Request::new(Method::Put, &["v1", kind, name]).yaml(yaml.as_bytes().to_vec())
 }

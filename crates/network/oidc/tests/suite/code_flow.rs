@@ -6,10 +6,10 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use oidc::{Callback, PendingSignIn, Principal, SignInError};
 use serde_json::{Value, json};
+use test_support::http::MockResponse;
 use types::Digest;
 use url::form_urlencoded;
 
-use crate::http::MockResponse;
 use crate::support::{Key, Mock, PAGE, SECRET, changed, encoded, outcome, skip};
 
 const CODE: &str = "the-authorization-code";

@@ -3,8 +3,6 @@
 
 mod claims;
 mod code_flow;
-#[path = "../../../../../tests/support/http.rs"]
-mod http;
 mod keys;
 mod support;
 mod tokens;

@@ -12,8 +12,7 @@ use parking_lot::Mutex;
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair as _};
 use serde_json::{Value, json};
-
-use crate::http::{self, MockRequest, MockResponse};
+use test_support::http::{self, MockRequest, MockResponse};
 
 pub(crate) const DISCOVERY: &str = "/.well-known/openid-configuration";
 pub(crate) const SECRET: &str = "s3cret-of-the-client";

@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use outbound::{Grant, RefreshGrant, SecretSource, Secrets, StoredTokens, TokenStore};
+use test_support::authorization::{AuthorizationServer, ORIGINAL, access_token};
 use tokio::time::Instant;
 
-use crate::authorization::{AuthorizationServer, ORIGINAL, access_token};
 use crate::tokens::{client, declared, secrets, skip, source, token, word};
 
 type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;

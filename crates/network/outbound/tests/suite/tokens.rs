@@ -14,9 +14,8 @@ use ring::signature::{RSA_PKCS1_2048_8192_SHA256, UnparsedPublicKey};
 use rustls::pki_types::PrivateKeyDer;
 use rustls::pki_types::pem::PemObject as _;
 use serde_json::{Value, json};
+use test_support::http;
 use tokio::time::Instant;
-
-use crate::http;
 
 /// What the server was asked, in the order in which it was.
 type RequestLog = Arc<Mutex<Vec<String>>>;

@@ -1,21 +1,16 @@
 //! The examples of destinations, against services that answer as their documentation says.
 
-#[path = "../../../../../tests/support/crms.rs"]
-mod crms;
-#[path = "../../../../../tests/support/http.rs"]
-mod http;
-
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use self::crms::{HubSpot, Salesforce};
-use self::http::{MockRequest, MockResponse, serve};
 use executor::connectors::{self, Order, call};
 use executor::{Context, Expected, Outcome, Payload, RetryPolicy, TemplateData};
 use outbound::{
     AddressRule, Client, Grant, Roots, SecretDeclaration, SecretSource, Secrets, TokenSource,
 };
 use serde_json::{Value, json};
+use test_support::crms::{HubSpot, Salesforce};
+use test_support::http::{MockRequest, MockResponse, serve};
 use types::{Connector, Destination, Effect, IntentId, LogIndex, limits};
 
 const EXAMPLES: [(&str, &str, &str); 4] = [

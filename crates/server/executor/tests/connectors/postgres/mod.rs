@@ -7,12 +7,8 @@ mod differing;
 mod once;
 mod operations;
 mod pooler;
-#[path = "../../../../../../tests/support/ports.rs"]
-mod ports;
 mod reach;
 mod read_only;
-#[path = "../../../../../../tests/support/postgres.rs"]
-mod server;
 mod side_effects;
 mod statements;
 pub(crate) mod styles;

@@ -4,9 +4,9 @@ use executor::Outcome;
 use executor::connectors::postgres::{Probed, probe};
 use executor::connectors::records::Fault;
 use serde_json::{Value, json};
+use test_support::postgres::{Commit, FaultyProxy};
 use types::{Effect, LogIndex};
 
-use super::server::{Commit, FaultyProxy};
 use super::support::{INTENT, Scene, refused};
 
 /// Adds one to what was written, so that twice would be seen.

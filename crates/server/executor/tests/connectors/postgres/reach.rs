@@ -6,6 +6,7 @@ use executor::Outcome;
 use executor::connectors::records::Fault;
 use outbound::{AddressRule, Client, Roots};
 use serde_json::{Value, json};
+use test_support::postgres::Postgres;
 
 use super::support::{CANARY, Scene, refused};
 
@@ -43,7 +44,7 @@ async fn tls_is_spoken_with_who_proves_its_name() {
 #[tokio::test]
 async fn a_server_without_tls_is_told_nothing_where_tls_is_asked_for() {
     let mut scene = Scene::of(1).await;
-    let plain = super::server::Postgres::start("", &[]);
+    let plain = Postgres::start("", &[]);
     scene.target.tls = true;
     scene.target.port = plain.port;
     let why = refused(scene.write(7, &one()).await);

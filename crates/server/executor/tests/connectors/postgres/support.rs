@@ -16,9 +16,8 @@ use outbound::{AddressRule, Client, Roots, SecretDeclaration, SecretSource, Secr
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use test_support::postgres::Postgres;
 use types::{IntentId, LogIndex, PostgresTarget, TableName};
-
-use super::server::Postgres;
 
 /// The password of the gate's user: it must show up nowhere.
 pub(crate) const CANARY: &str = "canary-4711/é";

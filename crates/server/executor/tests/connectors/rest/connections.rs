@@ -3,8 +3,8 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::json;
+use test_support::crm::Fault;
 
-use super::crm::Fault;
 use super::support::{Scene, new_phones, told};
 use crate::relay::Fate;
 

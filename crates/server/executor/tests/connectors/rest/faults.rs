@@ -4,9 +4,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use executor::CallGuard;
 use serde_json::json;
+use test_support::crm::Fault;
 use tokio::net::TcpSocket;
 
-use super::crm::Fault;
 use super::support::{Scene, new_phones, told};
 
 #[tokio::test]

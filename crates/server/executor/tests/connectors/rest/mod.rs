@@ -2,8 +2,6 @@
 //! continues after a lost message.
 
 mod connections;
-#[path = "../../../../../../tests/support/crm.rs"]
-mod crm;
 mod faults;
 mod refusals;
 mod support;

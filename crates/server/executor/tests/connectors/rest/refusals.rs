@@ -2,9 +2,9 @@
 
 use executor::{Expected, Outcome};
 use serde_json::{Value, json};
+use test_support::crm::{Batches, Fault};
 use types::{AnswerCheck, RestResults};
 
-use super::crm::{Batches, Fault};
 use super::support::{Scene, new_phones, told};
 
 /// Contacts with unique phones, of which eight are written at a time.

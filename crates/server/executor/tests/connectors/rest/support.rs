@@ -8,9 +8,9 @@ use executor::{CallGuard, Context, Expected, Outcome, Payload, RetryPolicy, Slot
 use ledger::forms::previews::TargetRow;
 use outbound::{AddressRule, Client, Roots, SecretDeclaration, SecretSource, Secrets};
 use serde_json::{Value, json};
+use test_support::crm::{Crm, Fault};
 use types::{HttpTarget, IntentId, LogIndex, RestRead, RestTarget, StatusRange};
 
-use super::crm::{Crm, Fault};
 use crate::relay::Relay;
 
 const INTENT: IntentId = IntentId(0x2c28_46ca_c307_1a90);

@@ -2,8 +2,8 @@
 
 use executor::{Expected, Outcome};
 use serde_json::{Value, json};
+use test_support::crm::Fault;
 
-use super::crm::Fault;
 use super::support::{Scene, told};
 
 fn phones(all: &[&str]) -> Value {

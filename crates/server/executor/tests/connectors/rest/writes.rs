@@ -2,9 +2,9 @@
 
 use executor::Expected;
 use serde_json::{Value, json};
+use test_support::crm::Fault;
 use types::limits::KEPT_AS_BYTES_MAX;
 
-use super::crm::Fault;
 use super::support::{Scene, new_phones, told};
 
 #[tokio::test]

@@ -1,18 +1,17 @@
 //! Mock CRMs that read and write records as their vendors document it.
-#![allow(dead_code, reason = "each test uses its part of it")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use serde_json::{Map, Value, json};
 
-use super::http::{MockRequest, MockResponse};
+use crate::http::{MockRequest, MockResponse};
 
 /// How often each record was written.
-pub(crate) type Written = BTreeMap<String, u32>;
+pub type Written = BTreeMap<String, u32>;
 
 /// How long reads lag behind writes at [`LaggingCrm`].
-pub(crate) const READS_LATE: Duration = Duration::from_millis(200);
+pub const READS_LATE: Duration = Duration::from_millis(200);
 
 fn row(id: &str) -> (String, Value) {
     (id.to_owned(), json!("555"))
@@ -21,30 +20,30 @@ fn row(id: &str) -> (String, Value) {
 /// Contacts and sessions, by the pages below
 /// <https://developer.salesforce.com/docs/atlas.en-us.api_rest.meta/api_rest/>.
 #[derive(Default)]
-pub(crate) struct Salesforce {
-    pub(crate) phones: BTreeMap<String, Value>,
+pub struct Salesforce {
+    pub phones: BTreeMap<String, Value>,
     sessions: BTreeSet<String>,
-    pub(crate) logins: u32,
+    pub logins: u32,
     /// Requests that the organisation may still make today; `None` for enough.
-    pub(crate) requests_left: Option<u32>,
+    pub requests_left: Option<u32>,
     /// The next update is the last request of the day.
-    pub(crate) is_last_update: bool,
+    pub is_last_update: bool,
     /// Contacts whose updates a validation rule refuses.
-    pub(crate) invalid: BTreeSet<String>,
-    pub(crate) written: Written,
+    pub invalid: BTreeSet<String>,
+    pub written: Written,
 }
 
 impl Salesforce {
-    pub(crate) fn holding(ids: &[String]) -> Self {
+    pub fn holding(ids: &[String]) -> Self {
         Self { phones: ids.iter().map(|id| row(id)).collect(), ..Self::default() }
     }
 
     /// Sessions expire after the time-out of the organisation, by default two hours of inactivity.
-    pub(crate) fn end_sessions(&mut self) {
+    pub fn end_sessions(&mut self) {
         self.sessions.clear();
     }
 
-    pub(crate) fn take(&mut self, asked: &MockRequest) -> MockResponse {
+    pub fn take(&mut self, asked: &MockRequest) -> MockResponse {
         let error = |status, code: &str, message: &str| {
             (status, json!([{ "message": message, "errorCode": code }])).into()
         };
@@ -110,28 +109,28 @@ impl Salesforce {
 /// of at most 100, an empty text clears a property, and 207 names who was not found. A batch read
 /// answers a merged contact under its new id, and a batch update does not know the old one.
 #[derive(Default)]
-pub(crate) struct HubSpot {
-    pub(crate) phones: BTreeMap<String, Value>,
+pub struct HubSpot {
+    pub phones: BTreeMap<String, Value>,
     asked: u32,
     /// Contacts that somebody deletes right before the next update.
-    pub(crate) deleted: Vec<String>,
+    pub deleted: Vec<String>,
     /// The ids of merged contacts, each with the id of the contact that remains.
-    pub(crate) merged: BTreeMap<String, String>,
-    pub(crate) written: Written,
+    pub merged: BTreeMap<String, String>,
+    pub written: Written,
 }
 
 impl HubSpot {
-    pub(crate) fn holding(ids: &[String]) -> Self {
+    pub fn holding(ids: &[String]) -> Self {
         Self { phones: ids.iter().map(|id| row(id)).collect(), ..Self::default() }
     }
 
-    pub(crate) fn merge(&mut self, id: &str, into: &str) {
+    pub fn merge(&mut self, id: &str, into: &str) {
         self.phones.remove(id);
         self.phones.entry(into.to_owned()).or_insert(json!("555"));
         self.merged.insert(id.to_owned(), into.to_owned());
     }
 
-    pub(crate) fn take(&mut self, asked: &MockRequest) -> MockResponse {
+    pub fn take(&mut self, asked: &MockRequest) -> MockResponse {
         self.asked += 1;
         if self.asked.is_multiple_of(20) {
             // <https://developers.hubspot.com/docs/developer-tooling/platform/usage-guidelines>:
@@ -179,19 +178,19 @@ impl HubSpot {
 
 /// A CRM whose `ETag`s are weak, so that `If-Match` never matches them (RFC 9110, 8.8.1 and
 /// 13.1.1), and whose reads come from a replica that lags behind its writes.
-pub(crate) struct LaggingCrm {
+pub struct LaggingCrm {
     /// What a read shows, what was written since, and when.
     phones: BTreeMap<String, (Value, Option<(Value, Instant)>)>,
-    pub(crate) written: Written,
+    pub written: Written,
 }
 
 impl LaggingCrm {
-    pub(crate) fn holding(ids: &[String]) -> Self {
+    pub fn holding(ids: &[String]) -> Self {
         let phones = ids.iter().map(|id| (id.clone(), (json!("555"), None))).collect();
         Self { phones, written: Written::new() }
     }
 
-    pub(crate) fn take(&mut self, asked: &MockRequest) -> MockResponse {
+    pub fn take(&mut self, asked: &MockRequest) -> MockResponse {
         let (method, path) = asked.line.split_once(' ').unwrap();
         let id = path.rsplit('/').next().unwrap();
         let (shown, newer) = self.phones.get_mut(id).unwrap();

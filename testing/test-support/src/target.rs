@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-use super::DEADLINE;
+use crate::DEADLINE;
 
 /// The path of the test's own last request.
 const LAST: &str = "/nothing-more";

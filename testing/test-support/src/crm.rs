@@ -3,7 +3,6 @@
 //!
 //! Invariant: each effect is recorded at the moment when it happens, whatever becomes of the
 //! answer.
-#![allow(dead_code, unreachable_pub, reason = "each test uses its part of it")]
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard};

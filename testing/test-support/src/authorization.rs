@@ -1,12 +1,11 @@
 //! A mock authorization server that rotates refresh tokens, and revokes the grant when it sees a
 //! spent one (RFC 9700, 4.14.2).
-#![allow(dead_code, unreachable_pub, reason = "each test uses its part of it")]
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use serde_json::{Value, json};
 
-use super::http::{MockRequest, serve};
+use crate::http::{MockRequest, serve};
 
 /// Every token that it issues contains this text.
 pub const ISSUED: &str = "issued-7f3a91c2";

@@ -2,7 +2,6 @@
 //!
 //! They lie below the ephemeral ports, since a node that is restarted needs its ports again. To
 //! reserve them, a process listens on one more port of each node, its mark, as `qgate demo` does.
-#![allow(unreachable_pub, reason = "the tests and a bench have it as a module")]
 
 use std::net::{Ipv4Addr, TcpListener};
 

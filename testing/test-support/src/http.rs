@@ -1,5 +1,4 @@
 //! A mock HTTP service on loopback, whose answers the test gives, mostly in JSON.
-#![allow(dead_code, unreachable_pub, reason = "each test uses its part of it")]
 
 use std::collections::HashMap;
 

@@ -3,7 +3,6 @@
 //!
 //! It has a user of its own where the tests run as root, since it refuses to run as root.
 //! Invariant: a server that is started here is stopped here.
-#![allow(dead_code, unreachable_pub, reason = "each test uses its part of it")]
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
@@ -18,7 +17,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, oneshot};
 use tokio_postgres::{Client, NoTls};
 
-use super::ports::base_port;
+use crate::ports::base_port;
 
 /// Where Debian and its relatives have the programs.
 const PROGRAMS: &str = "/usr/lib/postgresql";
@@ -160,12 +159,14 @@ impl Postgres {
     fn create_data(&self) {
         let installed = fs::metadata(self.programs.join("initdb")).unwrap().mtime();
         let owner = fs::metadata("/proc/self").unwrap().uid();
-        let kept = Path::new(env!("CARGO_TARGET_TMPDIR"));
+        // A test program is in `PROFILE/deps` of Cargo's target directory.
+        let kept = std::env::current_exe().unwrap().ancestors().nth(3).unwrap().join("tmp");
         let template = kept.join(format!("postgres-{installed}-{owner}-{}-{}", ADMIN.0, ADMIN.1));
         if template.exists() {
             return copy(&template, &self.data());
         }
         self.initdb();
+        fs::create_dir_all(&kept).unwrap();
         let staging = TempDir::new_in(kept).unwrap();
         copy(&self.data(), &staging.path().join("data"));
         // This fails if another test was faster.
