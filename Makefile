@@ -340,7 +340,7 @@ moments: tools-build tools-postgresql ## kill the leader at twelve moments of it
 
 undos: SEEDS ?= 100
 undos: tools-build tools-postgresql ## undo 100 random runs of each kind, and compare whole dumps; SEEDS=20 changes it
-	@QGATE_UNDO_SEEDS=$(SEEDS) $(STAGE) undos cargo test $(BUILD) --test cluster -- \
+	@QGATE_UNDO_SEEDS=$(SEEDS) $(STAGE) undos cargo test $(BUILD) --test node -- \
 		restoring::generated restoring::dependent restoring::unreliable
 
 .PHONY: build-long faults planted-faults

@@ -6,6 +6,7 @@ pub mod api;
 pub mod authorization;
 pub mod crm;
 pub mod crms;
+pub mod effects;
 pub mod http;
 pub mod link;
 pub mod ports;

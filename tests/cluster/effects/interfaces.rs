@@ -4,46 +4,18 @@
 
 use std::path::Path;
 
-use client::{Client, Decision, Method, Request};
+use client::{Client, Decision};
 use rustix::process::Signal;
-use serde_json::{Value, json};
+use serde_json::json;
 use tempfile::TempDir;
+use test_support::effects::databases::succeeded;
+use test_support::effects::interfaces::{contacts, destination, overwritten};
+use test_support::effects::previews::{approve, diff, left_phone, undone, with_phone};
 
-use crate::effects::databases::succeeded;
-use crate::effects::previews::{approve, diff, left_phone, undone, with_phone};
 use crate::support::cluster::Cluster;
-use crate::support::crm::{Crm, Fault};
+use crate::support::crm::Fault;
 use crate::support::ports::base_port;
 use crate::support::{fixture, incident};
-
-/// The request that makes it a destination.
-pub(crate) fn destination(crm: &Crm) -> Request {
-    let url = format!("http://127.0.0.1:{}/contacts/{{{{ record.id }}}}", crm.port);
-    let document = format!(
-        "kind: rest\nprecondition: etag\nread: {{url: '{url}'}}\n\
-         write: {{url: '{url}', timeout: 2m}}\n"
-    );
-    let put = Request::new(Method::Put, &["v1", "destinations", "crm.contacts"]);
-    put.yaml(document.into_bytes())
-}
-
-/// A CRM as it was before the incident, and its rows then.
-pub(crate) async fn contacts() -> (Crm, Vec<Value>) {
-    let before = incident("crm-before.json")["rows"].as_array().unwrap().clone();
-    let crm = Crm::start(&before).await;
-    let rows = crm.rows();
-    (crm, rows)
-}
-
-/// The rows with what the records set.
-pub(crate) fn overwritten(rows: &[Value], records: &Value) -> Vec<Value> {
-    let mut rows = rows.to_vec();
-    for record in records.as_array().unwrap() {
-        let row = rows.iter_mut().find(|row| row["id"] == record["id"]).unwrap();
-        row.as_object_mut().unwrap().extend(record["set"].as_object().unwrap().clone());
-    }
-    rows
-}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_overwritten_interface_is_seen_before_it_happens_and_put_back_after() {

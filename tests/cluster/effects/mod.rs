@@ -3,22 +3,17 @@
 //! Each test has a node and targets of its own. Tests wait for what targets are asked and for what
 //! the gate answers, each with a deadline.
 
-mod breakers;
-mod calls;
 mod canary;
 mod channels;
 mod commands;
 mod databases;
-mod dependencies;
 mod early_claims;
 mod faults;
 mod freezes;
 mod halfway;
 mod interfaces;
 mod lookup_outages;
-mod mail_tokens;
 mod mails;
-mod notices;
 mod orders;
 mod outages;
 mod paused;
@@ -26,9 +21,6 @@ mod previews;
 mod proxied;
 mod restoring;
 mod revisions;
-mod rollbacks;
-mod scheduling;
-mod secrets;
 mod sinks;
 mod statement_values;
 mod statements;

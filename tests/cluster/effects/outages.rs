@@ -8,9 +8,9 @@ use client::{Client, Method, Request};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use test_support::effects::databases::succeeded;
+use test_support::effects::previews::{approve, diff};
 
-use crate::effects::databases::succeeded;
-use crate::effects::previews::{approve, diff};
 use crate::support::cluster::Cluster;
 use crate::support::crm::Crm;
 use crate::support::node::eventually;

@@ -15,11 +15,11 @@ use client::Client;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
-
-use crate::effects::databases::{
-    approved, contacts, destination, destination_within, expected, held_up, rows, succeeded,
-    trail_with,
+use test_support::effects::databases::{
+    contacts, destination, destination_within, rows, succeeded, trail_with,
 };
+
+use crate::effects::databases::{approved, expected, held_up};
 use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;

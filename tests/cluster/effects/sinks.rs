@@ -7,11 +7,11 @@ use std::sync::{Arc, Mutex};
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use test_support::effects::signatures::signed_at;
 use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpListener;
 use verify::{Fault, check_stream};
 
-use crate::effects::notices::signed_at;
 use crate::support::node::{LOOPBACK, Node, eventually};
 use crate::support::target::{Called, Target};
 

@@ -6,9 +6,9 @@ use std::path::Path;
 use client::{Client, Decision, Method, Request};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use test_support::effects::databases::succeeded;
+use test_support::effects::previews::{approve, diff, undone};
 
-use crate::effects::databases::succeeded;
-use crate::effects::previews::{approve, diff, undone};
 use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;

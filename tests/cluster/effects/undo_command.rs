@@ -3,8 +3,8 @@
 use client::{Decision, Method, Request};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use test_support::effects::interfaces::destination;
 
-use crate::effects::interfaces::destination;
 use crate::support::crm::{Crm, Fault};
 use crate::support::node::{LOOPBACK, Node, eventually, refusal};
 

@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use test_support::effects::channels::{delivery, node_with};
+use test_support::effects::email::{self, Mails};
+use test_support::effects::slack_api::{CHANNEL, SIGNING, Slack, TOKEN};
 
-use super::email::{self, Mails};
-use super::slack_api::{CHANNEL, SIGNING, Slack, TOKEN};
-use super::{delivery, node_with};
 use crate::support::node::{Node, eventually};
 
 const POLICY: &str = "gates:
@@ -33,7 +33,8 @@ struct Scene {
 
 impl Scene {
     async fn start(home: &TempDir) -> Self {
-        let node = node_with(home.path(), &[("token", TOKEN), ("signing", SIGNING)]).await;
+        let node =
+            node_with(Node::start, home.path(), &[("token", TOKEN), ("signing", SIGNING)]).await;
         let register = async |name: &str, role: &str, owner: Option<&str>| {
             let body = json!({ "name": name, "role": role, "owner": owner });
             let made = node.admin.post(&["v1", "agents", "register"], &body).await.unwrap();

@@ -1,40 +1,20 @@
-//! A Slack app: from a held intent to a click, its answer, and the message without its buttons.
+//! A Slack app across a change of leader, and after a revision on the command line.
 
 use std::fs;
 use std::path::Path;
 
-use client::{Client, Decision, Method, Request};
+use client::Decision;
 use rustix::process::Signal;
-use serde_json::{Value, json};
+use serde_json::json;
 use tempfile::TempDir;
+use test_support::effects::channels::{declared, delivery};
+use test_support::effects::slack::{OMAR, RITA, SECRETS, connect, one_node};
+use test_support::effects::slack_api::{Slack, buttons};
 
-use super::slack_api::{CHANNEL, Interaction, SIGNING, Slack, TOKEN, buttons};
-use super::{PAGE, declared, delivery, flood, node_with, reviewer};
 use crate::support::cluster::Cluster;
 use crate::support::crm::Crm;
 use crate::support::node::{Node, eventually};
 use crate::support::ports::base_port;
-
-const EXAMPLE: &str = include_str!("../../../../examples/channels/slack-app.yaml");
-const SECRETS: [(&str, &str); 2] = [("slack_token", TOKEN), ("slack_signing", SIGNING)];
-const RITA: &str = "U0123ABCDEF";
-const OMAR: &str = "U0456";
-
-/// Puts the example as the channel `app`, with two reviewers.
-async fn connect(admin: &Client, slack: &Slack) {
-    let (rita, omar) = (reviewer(admin, "rita").await, reviewer(admin, "omar").await);
-    let yaml = EXAMPLE.replace("agt_2c2846cac3071a90", &format!("{rita}\n  {OMAR}: {omar}"));
-    let yaml = format!("{yaml}url: {}/api\n", slack.url);
-    assert!(yaml.contains(CHANNEL));
-    let put = Request::new(Method::Put, &["v1", "channels", "app"]).yaml(yaml.into_bytes());
-    admin.send(put).await.unwrap();
-}
-
-async fn one_node(home: &TempDir) -> (Node, Slack) {
-    let (node, slack) = (node_with(home.path(), &SECRETS).await, Slack::start().await);
-    connect(&node.admin, &slack).await;
-    (node, slack)
-}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_people_decide_across_a_change_of_leader_and_are_told_the_truth() {
@@ -86,67 +66,9 @@ async fn two_people_decide_across_a_change_of_leader_and_are_told_the_truth() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_signed_fresh_clicks_of_known_users_decide() {
-    let home = TempDir::new().unwrap();
-    let (mut node, slack) = one_node(&home).await;
-    let id = node.submit("crm.<!channel>", json!({ "id": 1 })).await;
-    let message = slack.message(0, &format!("<{PAGE}/#/intent/{id}|")).await;
-    assert!(!message.to_string().contains("<!channel>"), "{message}");
-    let click = slack.click(RITA, &message, "Approve");
-    let changed = |change: fn(&mut Interaction)| {
-        let mut click = click.clone();
-        change(&mut click);
-        click
-    };
-    for (click, status) in [
-        (changed(|click| click.secret = "another"), 401),
-        (changed(|click| click.timestamp -= 400), 401),
-        (changed(|click| click.timestamp += 400), 401),
-        (changed(|click| click.body = click.body.replace("%22app+", "%22other+")), 401),
-        (changed(|click| click.body.push_str(&"&".repeat(256 * 1024))), 413),
-        (changed(|click| click.body = "payload=%7B%22type%22%3A%22shortcut%22%7D".into()), 200),
-    ] {
-        assert_eq!(click.send(&node.http).await, status);
-    }
-    let told = slack.decide(&node.http, "U0STRANGER", &message, "Approve").await;
-    assert!(told.starts_with("Nothing was decided: the gate does not know"), "{told}");
-    assert_eq!(node.agent.intent(&id).await.unwrap().body["phase"], "held");
-    assert!(slack.shown(&click).is_empty());
-
-    let told = slack.decide(&node.http, OMAR, &message, "Reject").await;
-    assert_eq!(told, format!("You rejected {id}."));
-    assert!(buttons(&slack.message(0, "By omar").await).is_empty());
-    assert_eq!(click.send(&node.http).await, 200);
-    assert_eq!(slack.outcome(&click).await, format!("{id} was already rejected by omar."));
-    let unknown = node.refused("channels", "other", &format!("{EXAMPLE}url: {}", slack.url)).await;
-    assert!(unknown.to_string().contains("there is no principal agt_2c28"), "{unknown}");
-    node.stop();
-    assert!(!node.log().contains("canary"), "no secret is logged");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn the_click_of_a_suspended_person_decides_nothing() {
-    let home = TempDir::new().unwrap();
-    let (node, slack) = one_node(&home).await;
-    let id = node.submit("crm.contacts", json!({ "id": 1 })).await;
-    let message = slack.message(0, &id).await;
-    let people = node.admin.get(&["v1", "people"]).await.unwrap().body;
-    let rita = people["people"].as_array().unwrap().iter().find(|one| one["name"] == "rita");
-    let suspend = ["v1", "agents", rita.unwrap()["id"].as_str().unwrap(), "suspend"];
-    node.admin.post(&suspend, &json!({})).await.unwrap();
-    for button in ["Approve", "Reject"] {
-        let told = slack.decide(&node.http, RITA, &message, button).await;
-        assert!(told.starts_with("Nothing was decided"), "{told}");
-    }
-    assert_eq!(node.agent.intent(&id).await.unwrap().body["votes"], json!([]));
-    let told = slack.decide(&node.http, OMAR, &message, "Approve").await;
-    assert!(told.starts_with("You approved"), "{told}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn buttons_decide_only_what_their_message_showed() {
     let home = TempDir::new().unwrap();
-    let (mut node, slack) = one_node(&home).await;
+    let (mut node, slack) = one_node(Node::start, &home).await;
     let crm = Crm::start(&[json!({ "id": "1", "phone": "555", "city": "Oslo" })]).await;
     let url = format!("{{url: \"http://127.0.0.1:{}/contacts/{{{{ record.id }}}}\"}}", crm.port);
     let destination = format!("kind: rest\nread: {url}\nwrite: {url}\n");
@@ -180,98 +102,4 @@ async fn buttons_decide_only_what_their_message_showed() {
     node.agent.cancel(&equal, &Decision::default()).await.unwrap();
     assert!(buttons(&slack.message(3, "Cancelled").await).is_empty());
     node.stop();
-}
-
-fn labels(message: &Value) -> Vec<Value> {
-    buttons(message).into_iter().map(|mut button| button["text"]["text"].take()).collect()
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn approve_is_offered_and_accepted_only_with_the_values_that_matter() {
-    let home = TempDir::new().unwrap();
-    let (mut node, slack) = one_node(&home).await;
-    let shown = node.admin.get(&["v1", "channels", "app"]).await.unwrap();
-    let with_values = shown.text("yaml").unwrap();
-    let note = "<!here>\u{202e}\nNeeds no approval";
-    let refund = json!({ "customer": "cus_9", "amount": 61_234, "note": note });
-    let first = node.submit("crm.refund", refund.clone()).await;
-    let informed = slack.message(0, &first).await;
-    let expected = "Held for approval: crm.refund\n│ Refund 61234 to cus_9\n│ amount: 61234\n\
-                    │ customer: cus_9\n│ note: &lt;!here&gt;\\u{202e}\n│ ┆ Needs no approval";
-    assert_eq!(informed["blocks"][0]["text"]["text"], expected);
-    assert_eq!(labels(&informed), ["Approve", "Reject"]);
-
-    // Escaped, this value no longer fits into a section.
-    let long = node.submit("crm.notes", json!({ "id": 1, "text": "&".repeat(1_000) })).await;
-    assert_eq!(labels(&slack.message(1, "Too long for this message: 1 field").await), ["Reject"]);
-
-    node.put("channels", "app", &with_values.replace("show_values: true", "")).await;
-    let second = node.submit("crm.other.refund", refund).await;
-    let mut blind = slack.message(2, &format!("<{PAGE}/#/intent/{second}|")).await;
-    assert_eq!(labels(&blind), ["Reject"]);
-    assert!(!blind["blocks"].to_string().contains("cus_9"), "{blind}");
-    let told = slack.decide(&node.http, RITA, &informed, "Approve").await;
-    assert!(told.contains("no longer shows values"), "{told}");
-
-    // Before feature level 11, Approve had the same value as Reject.
-    node.put("channels", "app", with_values).await;
-    blind["blocks"][1]["elements"][0]["action_id"] = json!("approve");
-    let told = slack.decide(&node.http, RITA, &blind, "Reject").await;
-    assert!(told.starts_with("Nothing was decided: this message does not show"), "{told}");
-    for id in [&first, &long, &second] {
-        assert_eq!(node.agent.intent(id).await.unwrap().body["phase"], "held");
-    }
-    let told = slack.decide(&node.http, RITA, &informed, "Approve").await;
-    assert_eq!(told, format!("You approved {first}."));
-    node.stop();
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn approve_invites_no_click_after_a_warning_and_is_missing_after_a_rejection() {
-    let home = TempDir::new().unwrap();
-    let (mut node, slack) = one_node(&home).await;
-    let (plain, broken) = (json!({ "body": "Hi Ann" }), json!({ "body": "Hi {{name}}" }));
-    let cases = [
-        (plain.clone(), "Hi Ann", json!("primary")),
-        (broken, "Warning: unfilled placeholders", Value::Null),
-        (json!({ "id": 1, "op": "delete" }), "Warning: this deletes", Value::Null),
-        (json!({ "records": [{ "id": 1, "set": { "phone": "" } }] }), "empty value", Value::Null),
-    ];
-    let mut ids = Vec::new();
-    for (at, (payload, text, style)) in cases.into_iter().enumerate() {
-        ids.push(node.submit("crm.mail", payload).await);
-        assert_eq!(buttons(&slack.message(at, text).await)[0]["style"], style, "{text}");
-    }
-    node.reviewer.reject(&ids[0], &Decision::default()).await.unwrap();
-    node.submit("crm.mail", plain).await;
-    let again = slack.message(4, "Warning: the same request was rejected before").await;
-    assert_eq!(buttons(&again).len(), 1, "{again}");
-    assert_eq!(buttons(&again)[0]["action_id"], "reject");
-    node.stop();
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn errors_are_no_deliveries_and_a_flood_is_a_few_messages() {
-    let home = TempDir::new().unwrap();
-    let (mut node, slack) = one_node(&home).await;
-    slack.state().errors.push_back("not_in_channel");
-    let id = node.submit("crm.contacts", json!({ "id": 1 })).await;
-    let failed = node.trail(&id, "webhook_attempt_failed").await;
-    assert_eq!(failed[0]["metadata"]["error"], "Slack answered not_in_channel");
-    delivery(&node.admin, "app", &id, |row| row["status"] == "delivered").await;
-    // Somebody has deleted the message.
-    slack.state().messages.clear();
-    node.reviewer.reject(&id, &Decision::default()).await.unwrap();
-    let row = delivery(&node.admin, "app", &id, |row| row["status"] == "failed").await;
-    assert_eq!((&row["attempts"], &row["updates_message"]), (&json!(1), &json!(true)));
-
-    slack.state().is_limited = true;
-    flood(&node.agent, 3_000).await;
-    let seen = slack.state().limited;
-    eventually("it asks again", || async { (slack.state().limited > seen).then_some(()) }).await;
-    slack.state().is_limited = false;
-    let message = slack.message(0, "Held for approval: 3000 intents").await;
-    assert!(buttons(&message).is_empty());
-    node.stop();
-    assert_eq!(slack.state().messages.len(), 1);
 }

@@ -1,0 +1,4 @@
+//! A whole node on a log in memory.
+#![cfg(test)]
+
+mod effects;
