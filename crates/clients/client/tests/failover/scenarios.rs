@@ -1,5 +1,4 @@
 //! The choice of a node: the scenarios that this client shares with the SDKs.
-#![cfg(test)]
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -13,7 +12,7 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
-const SCENARIOS: &str = include_str!("../../../../sdk/contract/failover.json");
+const SCENARIOS: &str = include_str!("../../../../../sdk/contract/failover.json");
 const DEADLINE: Duration = Duration::from_secs(180);
 const LATENCY: Duration = Duration::from_millis(50);
 const LEADER_WAIT: Duration = Duration::from_millis(4_500);

@@ -3,6 +3,8 @@
 //! Each endpoint here is a socket with a script: the k-th connection gets the k-th answer.
 #![cfg(test)]
 
+mod scenarios;
+
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
