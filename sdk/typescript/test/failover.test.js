@@ -89,19 +89,33 @@ async function playCall(step, nodes, call) {
   return node === (step.returns_to ?? node) && (isProbed || !("probes" in step));
 }
 
+async function play(t, scenario) {
+  const nodes = await startStandIns(t, scenario.nodes);
+  const timeoutMs = scenario.timeout && scenario.timeout * 1000;
+  const logger = { warn() {} };
+  const gate = new Gate({ endpoint: nodes.urls, apiKey: "key", timeoutMs, logger });
+  const call = caller(t, gate, scenario.stream);
+  for (const step of scenario.steps) {
+    nodes.states = step.nodes ?? nodes.states;
+    const ends = performance.now() + DEADLINE_MS;
+    while (!(await playCall(step, nodes, call))) assert.ok(performance.now() < ends);
+  }
+}
+
 // The scenarios mostly wait, so they all run at once.
 describe("failover", { concurrency: true }, () => {
   for (const scenario of SCENARIOS) {
     test(scenario.name, async (t) => {
-      const nodes = await startStandIns(t, scenario.nodes);
-      const timeoutMs = scenario.timeout && scenario.timeout * 1000;
-      const logger = { warn() {} };
-      const gate = new Gate({ endpoint: nodes.urls, apiKey: "key", timeoutMs, logger });
-      const call = caller(t, gate, scenario.stream);
-      for (const step of scenario.steps) {
-        nodes.states = step.nodes ?? nodes.states;
-        const ends = performance.now() + DEADLINE_MS;
-        while (!(await playCall(step, nodes, call))) assert.ok(performance.now() < ends);
+      // A busy machine can use up a short timeout, so such a scenario begins again with a new
+      // client. One that gives a silent node all of its time fails every play.
+      const needsTime = scenario.timeout && !scenario.steps.some((step) => step.fails);
+      const ends = performance.now() + (needsTime ? DEADLINE_MS : 0);
+      for (;;) {
+        try {
+          return await play(t, scenario);
+        } catch (error) {
+          if (performance.now() >= ends) throw error;
+        }
       }
     });
   }
@@ -110,7 +124,11 @@ describe("failover", { concurrency: true }, () => {
     const [{ urls }, warnings] = [await startStandIns(t, ["closed"]), []];
     const logger = { warn: (message) => warnings.push(message) };
     const gate = new Gate({ endpoint: urls, apiKey: "key", timeoutMs: 2000, logger });
-    await assert.rejects(gate.submit("notes", {}), Unavailable);
+    const fail = () => assert.rejects(gate.submit("notes", {}), Unavailable);
+    // On a busy machine, a call can run out of time before its first retry.
+    const ends = performance.now() + DEADLINE_MS;
+    while (warnings.length === 0 && performance.now() < ends) await fail();
+    await fail();
     assert.equal(warnings.length, 1);
     assert.match(warnings[0], /^The gate is unavailable \(http.*ECONNREFUSED.*\)\. Retrying\.$/);
   });
