@@ -18,6 +18,7 @@ OPTIMISED := --config .cargo/optimised.toml
 BUILD_LONG := $(BUILD) $(OPTIMISED) --features failpoints/enabled
 NEXTEST := cargo nextest run --cargo-profile $(PROFILE) $(CARGO_FLAGS)
 STAGE := scripts/stage
+WITH_GATE := QGATE_BIN=$(BUILT)/qgate $(STAGE)
 
 # $(call describe,CONDITION) lists the described targets that meet a condition of awk.
 describe = awk -F ':.*\#\# ' '/^[a-z-]+:.*\#\# / && $(1) { printf "make %-19s %s\n", $$1, $$2 }' Makefile
@@ -41,34 +42,39 @@ run: build ## start a gate on this machine with the example policies; DEV='--sec
 demo: build ## replay four incidents on a real gate with real targets, and check each number
 	$(BUILT)/qgate demo
 
-# Each has a script in scripts/. The longest come first, so that the others run alongside them.
-SUITES := $(addprefix test-,browser adapters mcp sdk typescript stories proxy audit traces examples schemas)
+# LONG=1 adds the other process tests and suites, crash points, and repetitions.
+LONG ?= $(QGATE_LONG)
+override LONG := $(filter-out 0,$(LONG))
+export QGATE_LONG := $(LONG)
+# The longest come first, so that the others run alongside them.
+SUITES := browser sdk adapters typescript $(if $(LONG),mcp proxy audit traces examples schemas) stories
 # The suites mostly wait, so they run beside the Rust tests, which count as one job.
 TEST_JOBS ?= 3
 # The Rust tests record their HTTP answers here, and the contract tests validate them.
 ANSWERS := $(abspath $(TARGET))/answers.jsonl
 # The tests that would miss heartbeats beside the suites. .config/nextest.toml has the groups.
 CLUSTER_TESTS := group(alone) | group(load) | group(three-nodes)
-# The tests that would make the suites miss their deadlines.
-COMPUTING_TESTS := group(computing)
-CLUSTER_CONTRACT := test_membership
-# LONG=1 adds repetitions, killed nodes and the other agent frameworks.
-LONG ?= $(QGATE_LONG)
-override LONG := $(filter-out 0,$(LONG))
-export QGATE_LONG := $(LONG)
 RUST_TESTS = $(NEXTEST) $(if $(LONG),--profile long) $(NEXTEST_FLAGS)
-SUBMAKE_FLAGS := --no-print-directory --keep-going
+SUBMAKE_FLAGS := --no-print-directory --keep-going --assume-old=build
 
-.PHONY: test test-rust test-crashes test-contract build-tests beside-suites light-tests $(SUITES)
-test: tools-test build build-tests ## test every feature once; LONG=1 adds repetitions, killed nodes and all agent frameworks
-	@$(STAGE) computing-tests $(RUST_TESTS) --filterset '$(COMPUTING_TESTS)'
-	@$(if $(LONG),$(MAKE) $(SUBMAKE_FLAGS) test-crashes)
-	@echo 'the SDK, MCP and browser suites run beside the Rust tests; each prints its output when it ends'
-	@$(MAKE) $(SUBMAKE_FLAGS) --jobs=$(TEST_JOBS) --output-sync=line --assume-old=build \
-		beside-suites $(SUITES)
-	@$(STAGE) cluster-tests $(RUST_TESTS) --filterset '$(CLUSTER_TESTS)'
-	@QGATE_BIN=$(BUILT)/qgate $(STAGE) cluster-contract scripts/test-contract -k $(CLUSTER_CONTRACT)
+.PHONY: check test test-rust test-crashes build-tests
+.PHONY: computing-tests side-by-side beside-suites light-tests cluster-tests
+# None of these programs links RocksDB. The filter leaves out the tests that start PostgreSQL.
+check: tools-test-rust ## test the ledger, policy and the server in memory; run this first after an edit
+	@$(STAGE) check $(RUST_TESTS) --test suite --test guarantees --test api --test node --filterset \
+		'not test(/^effects::(dependencies|previews|restoring|rollbacks|statements|statement_values)::/)'
+
+test: tools-test build build-tests ## test every feature once; LONG=1 adds the other process tests and suites, and crash points
+	@$(MAKE) $(SUBMAKE_FLAGS) --jobs=1 computing-tests $(if $(LONG),test-crashes) side-by-side cluster-tests
 	@echo 'all tests passed'
+
+# These would make the suites miss their deadlines.
+computing-tests:
+	@$(STAGE) $@ $(RUST_TESTS) --filterset 'group(computing)'
+
+side-by-side:
+	@echo 'the suites run beside the Rust tests; each prints its output when it ends'
+	@$(MAKE) $(SUBMAKE_FLAGS) --jobs=$(TEST_JOBS) --output-sync=line beside-suites $(SUITES:%=test-%)
 
 # The output of another make is not held back, so this shows its progress.
 beside-suites:
@@ -78,10 +84,13 @@ beside-suites:
 light-tests:
 	@rm -f $(ANSWERS)
 	@QGATE_ANSWERS=$(ANSWERS) $(STAGE) rust-tests $(RUST_TESTS) --status-level slow \
-		--filterset 'not ($(COMPUTING_TESTS) | $(CLUSTER_TESTS))'
-	@QGATE_ANSWERS=$(ANSWERS) QGATE_BIN=$(BUILT)/qgate $(STAGE) contract scripts/test-contract \
-		-k 'not $(CLUSTER_CONTRACT)'
+		--filterset 'not (group(computing) | $(CLUSTER_TESTS))'
+	@QGATE_ANSWERS=$(ANSWERS) $(WITH_GATE) contract scripts/run-pytest contract -k 'not test_membership'
 	@$(STAGE) doc-tests cargo test $(BUILD) --doc --quiet
+
+cluster-tests:
+	@$(STAGE) $@ $(RUST_TESTS) --filterset '$(CLUSTER_TESTS)'
+	@$(WITH_GATE) cluster-contract scripts/run-pytest contract -k test_membership
 
 build-tests: tools-test-rust
 	@$(STAGE) build-tests cargo test $(BUILD) --tests --no-run
@@ -94,10 +103,11 @@ test-rust: build-tests ## run only the Rust tests; NEXTEST_FLAGS adds to cargo-n
 test-crashes: tools-test-rust
 	@$(STAGE) crash-tests $(NEXTEST) --features store/crash-points --test crash
 
+# A suite has its own script, or is a folder of Python tests in tests/.
+test-%: tools-agents build
+	@$(WITH_GATE) $* $(or $(wildcard scripts/$@),scripts/run-pytest $*)
+
 test-browser: tools-browser
-$(filter-out test-browser,$(SUITES)) test-contract: tools-agents
-$(SUITES) test-contract: test-%: build
-	@QGATE_BIN=$(BUILT)/qgate $(STAGE) $* scripts/$@
 
 # The three groups run side by side, because the first only computes and the others mostly wait.
 RELEASE_CHECKS := release-models release-clusters release-clients
@@ -125,30 +135,25 @@ release-models: build-long simulator ## check planted bugs in the simulator, ran
 release-clusters: build build-tests build-long build-previous ## check the packages and upgrades from the previous release, and inject faults and planted bugs into real nodes (as root)
 	@$(call checks,test-upgrades test-packages moments undos faults planted-faults)
 
-release-clients: build ## run the SDK tests of the previous release, other versions of frameworks and clients, real coding agents, an MCP gateway, and new stories
+release-clients: build ## run the SDK tests of the previous release, all frameworks and clients, real coding agents, an MCP gateway, and new stories
 	@$(call checks,test-released-sdks test-frameworks test-proxy-clients test-coding-agents test-gateway stories)
 
-.PHONY: stories test-released-sdks test-frameworks test-proxy-clients test-coding-agents test-gateway
+.PHONY: stories test-frameworks test-proxy-clients
 STORIES ?= 100
 stories: FIRST_SEED ?= $(shell date +%s)
 stories: tools-agents build ## play 100 stories through each entrance, from new seeds that are printed; STORIES=1000 FIRST_SEED=1 changes a run
-	@QGATE_BIN=$(BUILT)/qgate $(STAGE) stories scripts/test-stories \
+	@$(WITH_GATE) stories scripts/test-stories \
 		--stories $(STORIES) --seed $(FIRST_SEED)
 
 test-proxy-clients: tools-proxy-clients build ## test the HTTP proxy with all eight clients
-	@QGATE_BIN=$(BUILT)/qgate $(STAGE) proxy-clients scripts/test-proxy --all-clients
+	@$(WITH_GATE) proxy-clients scripts/run-pytest proxy --all-clients
 
-test-coding-agents: tools-agents build ## test the hook with Codex, Gemini CLI and opencode, without a network
-	@QGATE_BIN=$(BUILT)/qgate $(STAGE) coding-agents scripts/$@
-
-test-gateway: tools-agents build ## test the MCP proxy behind LiteLLM, without a network
-	@QGATE_BIN=$(BUILT)/qgate $(STAGE) gateway scripts/$@
-
-test-released-sdks: tools-agents build ## run the SDK tests of the previous release against today's SDKs
-	@QGATE_BIN=$(BUILT)/qgate $(STAGE) released-sdks scripts/$@
-
-test-frameworks: tools-agents build ## test each adapter with its oldest and its newest framework
-	@QGATE_BIN=$(BUILT)/qgate $(STAGE) frameworks scripts/$@
+test-frameworks: tools-agents build ## test every agent framework (pinned, oldest and newest), the oldest Python, and MCP conformance
+	@$(WITH_GATE) adapters scripts/test-adapters --all
+	@$(WITH_GATE) typescript-adapters scripts/test-typescript --adapters
+	@$(WITH_GATE) oldest-python scripts/test-sdk --oldest
+	@$(WITH_GATE) conformance scripts/run-pytest mcp --conformance test_conformance.py
+	@$(WITH_GATE) frameworks scripts/$@
 
 .PHONY: build-previous test-upgrades
 build-previous: tools-build
@@ -156,7 +161,7 @@ build-previous: tools-build
 
 test-upgrades: tools-test-rust tools-agents build build-previous ## build the previous release, and upgrade its clusters under load
 	@$(STAGE) upgrades $(NEXTEST) --profile release --run-ignored all --test upgrade
-	@QGATE_BIN=$(BUILT)/qgate $(STAGE) upgrade-mcp scripts/test-mcp --released -k 'released or upgrade'
+	@$(WITH_GATE) upgrade-mcp scripts/run-pytest mcp --released -k 'released or upgrade'
 
 .PHONY: lint tidy clippy rustdoc lint-python lint-javascript lint-shell alerts
 lint: tidy clippy rustdoc lint-python lint-javascript lint-shell alerts docs ## run all linters and type checkers
@@ -201,9 +206,9 @@ docs: build tools-python ## build the manual as a searchable site, with the HTTP
 	@echo 'to read it, run: python3 -m http.server --bind 127.0.0.1 --directory $(TARGET)/docs'
 
 docs-images: build tools-python tools-browser ## renew the manual's screenshots from a browser test
-	@QGATE_BIN=$(BUILT)/qgate $(STAGE) docs-images $(DOCS_PYTHON) docs/site/screenshots.py
+	@$(WITH_GATE) docs-images $(DOCS_PYTHON) docs/site/screenshots.py
 
-.PHONY: dist bench bench-cluster bench-growth bench-audit bench-review bench-rules bench-failover bench-regions fuzz
+.PHONY: dist bench bench-cluster fuzz
 dist: tools-build ## build the release binary, optimised by a profile: slower to build, faster to run; PGO=0 builds once, without a profile
 	@scripts/dist $(TARGET) $(CARGO_FLAGS)
 	@echo 'built $(TARGET)/dist/qgate and qgate-verify'
@@ -246,71 +251,29 @@ bench-cost: $(BUILD_GATE) ## compare the processor time of an intent with that o
 	@$(STAGE) bench-cost cargo bench --workspace $(CARGO_FLAGS) --bench three_nodes -- \
 		--gate $(GATE) --before $(abspath $(BEFORE)) --rounds 5 $(BENCH)
 
-.PHONY: bench-memory
-bench-memory: $(BUILD_GATE) ## measure how far one request raises a node's peak memory; BENCH='--only csv' changes a run
-	@$(STAGE) bench-memory python3 benches/memory.py --gate $(GATE) $(BENCH)
+bench-%: benches/%.rs $(BUILD_GATE)
+	@$(STAGE) $@ cargo bench --workspace $(CARGO_FLAGS) --bench $* -- --gate $(GATE) $(BENCH)
 
-.PHONY: bench-guard
-bench-guard: $(BUILD_GATE) ## compare an allowed call of a guarded function with one submit; BENCH='--calls 200' changes a run
-	@$(STAGE) bench-guard python3 benches/guard.py --gate $(GATE) $(BENCH)
+bench-%: benches/%.py $(BUILD_GATE)
+	@$(STAGE) $@ python3 $< --gate $(GATE) $(BENCH)
 
-.PHONY: bench-proxy
-bench-proxy: $(BUILD_GATE) ## measure the HTTP proxy's latency and memory; BENCH='--calls 200' changes a run
-	@$(STAGE) bench-proxy python3 benches/proxy.py --gate $(GATE) $(BENCH)
-
-.PHONY: bench-tracing
-bench-tracing: $(BUILD_GATE) ## compare submits with and without tracing; BENCH='--ratio 1' changes a run
-	@$(STAGE) bench-tracing python3 benches/tracing.py --gate $(GATE) $(BENCH)
-
-.PHONY: bench-instructions
-bench-instructions: $(BUILD_GATE) ## count instructions and allocations per request with valgrind; BENCH='--loads read' changes a run
-	@$(STAGE) bench-instructions python3 benches/instructions.py --gate $(GATE) $(BENCH)
-
-.PHONY: bench-questions
-bench-questions: $(BUILD_GATE) ## time an auditor's questions on 100,000 intents; BENCH='--intents 30000' changes a run
-	@$(STAGE) bench-questions python3 benches/questions.py --gate $(GATE) $(BENCH)
-
-.PHONY: bench-backtest
-bench-backtest: $(BUILD_GATE) ## time a backtest of 1,000,000 intents; BENCH='--intents 100000' changes a run
-	@$(STAGE) bench-backtest python3 benches/backtest.py --gate $(GATE) $(BENCH)
-
-.PHONY: bench-archive
-bench-archive: $(BUILD_GATE) ## measure what the archive saves and costs; BENCH='--only size --live 10000' changes a run
-	@$(STAGE) bench-archive python3 benches/archive.py --gate $(GATE) $(BENCH)
-
-.PHONY: bench-fleet
-bench-fleet: $(BUILD_GATE) ## compare 1,000 quiet agents alone and next to loud ones; BENCH='--rounds 1' changes a run
-	@$(STAGE) bench-fleet cargo bench --workspace $(CARGO_FLAGS) --bench fleet -- \
-		--gate $(GATE) $(BENCH)
-
-.PHONY: bench-readers
-bench-readers: $(BUILD_GATE) ## compare submits alone and while 20 readers catch up on the audit log; BENCH='--rounds 1' changes a run
-	@$(STAGE) bench-readers cargo bench --workspace $(CARGO_FLAGS) --bench readers -- \
-		--gate $(GATE) $(BENCH)
-
-bench-growth: $(BUILD_GATE) ## compare the cost of 1,000,000 stored intents with 10,000; BENCH='--intents …' changes a run
-	@$(STAGE) bench-growth cargo bench --workspace $(CARGO_FLAGS) --bench growth -- \
-		--gate $(GATE) $(BENCH)
-
-bench-audit: $(BUILD_GATE) ## search 1,000,000 entries of the audit log; BENCH='--before FILE' measures an older gate's submits too
-	@$(STAGE) bench-audit cargo bench --workspace $(CARGO_FLAGS) --bench audit -- \
-		--gate $(GATE) $(BENCH)
-
-bench-review: $(BUILD_GATE) ## time the queue with 10,000 held intents, and a decision on 50
-	@$(STAGE) bench-review cargo bench --workspace $(CARGO_FLAGS) --bench review -- \
-		--gate $(GATE) $(BENCH)
-
-bench-rules: $(BUILD_GATE) ## measure what a condition and a budget add to a submit; BENCH='--periods 2' changes a run
-	@$(STAGE) bench-rules cargo bench --workspace $(CARGO_FLAGS) --bench rules -- \
-		--gate $(GATE) $(BENCH)
-
-bench-failover: $(BUILD_GATE) ## kill the leader of three 200 times under load; BENCH='--kills 20' changes a run
-	@$(STAGE) bench-failover cargo bench --workspace $(CARGO_FLAGS) --bench failover -- \
-		--gate $(GATE) $(BENCH)
-
-bench-regions: tools-faults $(BUILD_GATE) ## three regions with 40 ms between them (as root): failover and submits; BENCH='--cuts 5' changes a run
-	@$(STAGE) bench-regions cargo bench --workspace $(CARGO_FLAGS) --bench regions -- \
-		--gate $(GATE) $(BENCH)
+# These use the two rules above.
+bench-memory: ## measure how far one request raises a node's peak memory; BENCH='--only csv' changes a run
+bench-guard: ## compare an allowed call of a guarded function with one submit; BENCH='--calls 200' changes a run
+bench-proxy: ## measure the HTTP proxy's latency and memory; BENCH='--calls 200' changes a run
+bench-tracing: ## compare submits with and without tracing; BENCH='--ratio 1' changes a run
+bench-instructions: ## count instructions and allocations per request with valgrind; BENCH='--loads read' changes a run
+bench-questions: ## time an auditor's questions on 100,000 intents; BENCH='--intents 30000' changes a run
+bench-backtest: ## time a backtest of 1,000,000 intents; BENCH='--intents 100000' changes a run
+bench-archive: ## measure what the archive saves and costs; BENCH='--only size --live 10000' changes a run
+bench-fleet: ## compare 1,000 quiet agents alone and next to loud ones; BENCH='--rounds 1' changes a run
+bench-readers: ## compare submits alone and while 20 readers catch up on the audit log; BENCH='--rounds 1' changes a run
+bench-growth: ## compare the cost of 1,000,000 stored intents with 10,000; BENCH='--intents …' changes a run
+bench-audit: ## search 1,000,000 entries of the audit log; BENCH='--before FILE' measures an older gate's submits too
+bench-review: ## time the queue with 10,000 held intents, and a decision on 50
+bench-rules: ## measure what a condition and a budget add to a submit; BENCH='--periods 2' changes a run
+bench-failover: ## kill the leader of three 200 times under load; BENCH='--kills 20' changes a run
+bench-regions: tools-faults ## three regions with 40 ms between them (as root): failover and submits; BENCH='--cuts 5' changes a run
 
 .PHONY: simulate simulator planted-bugs
 SIMULATOR := --features sim/simulated --test simulated
@@ -340,7 +303,7 @@ moments: tools-build tools-postgresql ## kill the leader at twelve moments of it
 
 undos: SEEDS ?= 100
 undos: tools-build tools-postgresql ## undo 100 random runs of each kind, and compare whole dumps; SEEDS=20 changes it
-	@QGATE_UNDO_SEEDS=$(SEEDS) $(STAGE) undos cargo test $(BUILD) --test cluster -- \
+	@QGATE_UNDO_SEEDS=$(SEEDS) $(STAGE) undos cargo test $(BUILD) --test cluster --test node -- \
 		restoring::generated restoring::dependent restoring::unreliable
 
 .PHONY: build-long faults planted-faults

@@ -23,6 +23,7 @@ NAMES = (f"shop{number}" for number in itertools.count())
 
 def pytest_addoption(parser):
     parser.addoption("--released", action="store_true", help="also test with the latest release")
+    parser.addoption("--conformance", action="store_true", help="also run the conformance suite")
 
 
 class Shop:

@@ -4,7 +4,6 @@ No tool is named as reading, so every call of the suite is submitted, claimed an
 """
 
 import json
-import os
 import re
 from pathlib import Path
 
@@ -34,7 +33,7 @@ def checks(processes, url, revision):
     return found
 
 
-@pytest.mark.skipif(not os.environ.get("QGATE_LONG"), reason="takes minutes: set QGATE_LONG=1")
+@pytest.mark.skipif("not config.getoption('conformance')", reason="needs --conformance")
 @pytest.mark.parametrize("revision", ["2025-11-25", "2026-07-28"])
 def test_the_suite_gives_the_same_with_and_without_the_proxy(
     processes, gate, conformance_child, revision

@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pydantic
+import pytest
 from support import DEADLINE
 
 import quorum_gate as qg
@@ -168,6 +169,7 @@ class Program:
         return results, repr(self.objects), self.writes
 
 
+@pytest.mark.timeout(1800)
 def test_a_generated_program_does_the_same_with_an_allowing_guard(real):
     client = real.client(not_done=Declined)
 

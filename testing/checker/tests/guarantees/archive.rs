@@ -21,7 +21,7 @@ use types::{Digest, IntentId, LogIndex, LogTime, NamespaceId, NodeId};
 
 use crate::campaign::{Campaign, NameOnPanic, Recording};
 use crate::system::Entry;
-use crate::{SHORT_CAMPAIGN, inventory, setting};
+use crate::{SHORT_CAMPAIGN, history_count, inventory, setting};
 
 const NS: NamespaceId = NamespaceId::DEFAULT;
 /// These histories are longer than those of the model, so only one in this many is run.
@@ -33,7 +33,7 @@ const LABEL: u8 = 7;
 
 #[test]
 fn archiving_changes_nothing_in_random_histories() {
-    let (first, histories) = (setting("FIRST_SEED", 0), setting("HISTORIES", SHORT_CAMPAIGN));
+    let (first, histories) = (setting("FIRST_SEED", 0), history_count());
     let (mut campaign, mut counts) = (Campaign::at_level(FEATURE_LEVEL), BTreeMap::new());
     for seed in first..first + histories.div_ceil(SHARE) {
         let _named = NameOnPanic(seed);

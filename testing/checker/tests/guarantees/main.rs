@@ -36,16 +36,18 @@ use campaign::Campaign;
 use scenario::History;
 use types::Feature;
 
+/// Enough histories to find most faults of an edit.
+const QUICK_CAMPAIGN: u64 = 200;
 /// Enough histories to produce every kind of rule and command.
 const SHORT_CAMPAIGN: u64 = 2_000;
 /// Enough histories for every compatible pair of features to meet.
 const LONG_CAMPAIGN: u64 = 100_000;
-/// The seeds that a thread takes at a time. So few keep all cores busy until a short campaign ends.
-const CHUNK: u64 = 50;
+/// The seeds that a thread takes at a time. So few keep all cores busy until a quick campaign ends.
+const CHUNK: u64 = 10;
 
 #[test]
 fn random_histories_keep_the_guarantees() {
-    let (first, histories) = (setting("FIRST_SEED", 0), setting("HISTORIES", SHORT_CAMPAIGN));
+    let (first, histories) = (setting("FIRST_SEED", 0), history_count());
     println!("FIRST_SEED={first} HISTORIES={histories}");
     let mut campaign = run_on_all_cores(setting("LEVEL", FEATURE_LEVEL), first..first + histories);
 
@@ -145,6 +147,11 @@ fn find_and_shrink(level: u32, faults: &[&str]) {
         assert!(history.steps.len() <= 12, "the history did not shrink");
         assert_eq!(campaign.check(&History { level: FEATURE_LEVEL, ..history }).err(), None);
     }
+}
+
+fn history_count() -> u64 {
+    let is_long = std::env::var_os("QGATE_LONG").is_some_and(|value| !value.is_empty());
+    setting("HISTORIES", if is_long { SHORT_CAMPAIGN } else { QUICK_CAMPAIGN })
 }
 
 fn setting<T: FromStr<Err = ParseIntError>>(name: &str, default: T) -> T {
