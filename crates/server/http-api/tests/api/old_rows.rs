@@ -12,7 +12,7 @@ const LABELS_LEVEL: u32 = 16;
 /// Changes the stored level, without a command and without telling the node.
 pub(crate) fn set_level(api: &TestApi, level: u32) {
     let row = types::codec::encode(&level);
-    api.log.state.lock().0.0.insert(table::meta(Meta::FeatureLevel), row);
+    api.log.state.write().rows.0.insert(table::meta(Meta::FeatureLevel), row);
 }
 
 /// Runs requests, whose commands the ledger applies as it did at this level. Submits lose

@@ -1,12 +1,10 @@
 //! A gate with an in-memory log, and a client that calls the router in process.
-//!
-//! The log keeps nothing on disk and otherwise behaves as promised: a reply comes after its command
-//! is applied, effects and progress follow, a fresh read needs a leader.
 
 mod answers;
-mod log;
+mod cluster;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use axum::Router;
 use axum::body::{Body, to_bytes};
@@ -15,15 +13,17 @@ use cluster_keys::seal::DataKey;
 use cluster_log::{Log as _, Reach};
 use gate::{DocumentChecks, Gate, Settings};
 use http_api::{Exporter, HttpConfig};
+use memory_log::{MemoryLog, State};
 use serde_json::{Value, json};
 use tower::ServiceExt;
-use types::NodeId;
+use types::{LogTime, NodeId};
 
-pub(crate) use self::log::*;
+use self::cluster::InventedCluster;
 
 /// The API with keys of an admin and the other roles.
 pub(crate) struct TestApi {
     pub(crate) log: Arc<MemoryLog>,
+    pub(crate) cluster: Arc<InventedCluster>,
     pub(crate) router: Router,
     pub(crate) gate: Arc<Gate>,
     /// The metrics of this server, separate from those of other tests.
@@ -83,7 +83,11 @@ impl TestApi {
 
     /// A new cluster at any feature level.
     pub(crate) async fn with_only_an_admin(level: u32, open_registration: bool) -> Self {
-        let log = MemoryLog::new();
+        let empty = State::new(LogTime(gate::ids::unix_ms()));
+        let log = MemoryLog::new(State { cluster_id: "c".repeat(32), term: 7, ..empty });
+        // Some tests edit or replace the rows, and no effect announces that.
+        log.expires_caches.store(true, Ordering::SeqCst);
+        let cluster = InventedCluster::around(&log);
         let documents = DocumentChecks {
             secret_declared: Arc::new(|name, namespace| {
                 name.starts_with("known_") && namespace == "default"
@@ -110,6 +114,7 @@ impl TestApi {
         let router = exporter.within(|| http_api::HttpServer::new(gate.clone(), config).routes());
         Self {
             log,
+            cluster,
             router,
             gate,
             exporter,

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use ledger::forms::cluster::{CopyOf, NewNode, RestoreCluster, RestoreOptions};
 use ledger::forms::{Command, Reply};
 use ledger::query;
+use memory_log::State;
 use types::levels::FEATURE_LEVEL;
 use types::{DelegationId, FreezeId, LogTime, NodeId, Salt, StandingId};
 
-use super::log::State;
 use super::setup::start_gate;
 use super::views::phase;
 use super::{NS, Principals, Submitted, System, accepted, answered};
@@ -96,8 +96,10 @@ impl System {
     fn go_back_to(&mut self, copy: Backup) {
         let Backup { state, principals, policy, intents, standing, delegations, freeze, leaves } =
             copy;
-        let node = NodeId(self.log.state.read().node.0 + 1);
-        let state = State { node, now: self.time_in(1), kinds: self.kinds(), ..state };
+        let leader = NodeId(self.log.state.read().leader.0 + 1);
+        let cluster_id = format!("{:032x}", leader.0);
+        let state = State { leader, cluster_id, now: self.time_in(1), ..state };
+        self.earlier_kinds = self.kinds();
         (self.gate, self.log) = start_gate(state, self.gate.settings().data_key.clone());
         self.gate.read_lookups_with(self.target.clone());
         (self.principals, self.policy, self.intents) = (principals, policy, intents);
@@ -109,8 +111,8 @@ impl System {
     fn write_restore(&self, from: CopyOf) {
         let mut state = self.log.state.write();
         let restore = RestoreCluster {
-            cluster_id: state.cluster_id(),
-            node: NewNode { id: state.node, incarnation: [0; 16] },
+            cluster_id: state.cluster_id.clone(),
+            node: NewNode { id: state.leader, incarnation: [0; 16] },
             from,
             last_index: state.applied.index,
             by: "an operator".into(),

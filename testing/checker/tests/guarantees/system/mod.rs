@@ -10,7 +10,6 @@ mod audit;
 mod cluster;
 mod execution;
 mod json;
-mod log;
 mod positions;
 mod reviewers;
 mod runs;
@@ -24,19 +23,20 @@ use std::sync::Arc;
 
 use futures::future::{BoxFuture, ready};
 use gate::{Caller, CommandReply, GateError, LookupRead, LookupReader};
-use ledger::forms::Reply;
 use ledger::forms::audit::Leaf;
 use ledger::forms::intents::Head;
+use ledger::forms::{Reply, decode_batch};
 use ledger::query::MapState;
+use memory_log::MemoryLog;
 use parking_lot::Mutex;
 use types::{
     DelegationId, Destination, Digest, ExecutionId, FreezeId, IntentId, LogIndex, LogTime,
     LookupRequest, LookupResult, NamespaceId, StandingId,
 };
 
+use crate::inventory;
 use crate::scenario::*;
-pub(crate) use log::Entry;
-use log::MemoryLog;
+pub(crate) use memory_log::Entry;
 pub(crate) use positions::Position;
 pub(crate) use setup::Snapshot;
 
@@ -45,6 +45,8 @@ const NS: NamespaceId = NamespaceId::DEFAULT;
 pub(crate) struct System {
     gate: Arc<gate::Gate>,
     log: Arc<MemoryLog>,
+    /// The kinds of commands and rules that have passed through earlier logs.
+    earlier_kinds: BTreeSet<&'static str>,
     target: Arc<Target>,
     principals: Arc<Principals>,
     policy: Policy,
@@ -172,7 +174,7 @@ impl System {
 
     /// The kinds of commands and rules that the ledger has received.
     pub(crate) fn kinds(&self) -> BTreeSet<&'static str> {
-        self.log.state.read().kinds.clone()
+        &self.earlier_kinds | &kinds_in(&self.log)
     }
 
     pub(crate) fn rows(&self) -> MapState {
@@ -207,6 +209,16 @@ impl System {
     fn time_in(&self, seconds: Seconds) -> LogTime {
         self.log.state.read().now.plus_ms(seconds * 1_000)
     }
+}
+
+/// The kinds of commands and rules that have passed through a log.
+fn kinds_in(log: &MemoryLog) -> BTreeSet<&'static str> {
+    let mut kinds = BTreeSet::new();
+    for entry in log.entries.lock().iter() {
+        let (_, envelopes) = decode_batch(&entry.batch).expect("the entry was applied");
+        kinds.extend(inventory::kinds_in(&envelopes[0].command));
+    }
+    kinds
 }
 
 #[track_caller]

@@ -1,6 +1,6 @@
 //! The state from which histories start. It is prepared once, and copied for each history.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use cluster_keys::seal::DataKey;
@@ -8,10 +8,10 @@ use cluster_log::Log as _;
 use gate::keys::ApiKey;
 use gate::{Caller, DocumentChecks, Gate, NewPrincipal, Settings};
 use ledger::query;
+use memory_log::{MemoryLog, State};
 use types::{LogIndex, LogTime, Role};
 
-use super::log::{MemoryLog, State};
-use super::{Principals, System, Target, answered, yaml};
+use super::{Principals, System, Target, answered, kinds_in, yaml};
 use crate::scenario::{Group, PeopleChange, Policy, Reviewer, STARTER};
 
 /// The year 2100, so that a deadline which the gate compared with the wall clock would be noticed.
@@ -20,6 +20,7 @@ const START: LogTime = LogTime(4_102_444_800_000);
 #[derive(Clone)]
 pub(crate) struct Snapshot {
     state: State,
+    kinds: BTreeSet<&'static str>,
     principals: Arc<Principals>,
     epoch: LogIndex,
     pub(crate) policy: Policy,
@@ -37,8 +38,8 @@ impl Snapshot {
         let epoch = answered(gate.take_over().await);
 
         let policy = Policy::default();
-        let state = log.state.read().clone();
-        let mut system = Self { state, principals, epoch, policy }.start();
+        let (state, kinds) = (log.state.read().clone(), kinds_in(&log));
+        let mut system = Self { state, kinds, principals, epoch, policy }.start();
         for group in [Group::Finance, Group::Security] {
             system.change_people(&PeopleChange::SetMembers(group, group.first_members())).await;
         }
@@ -60,6 +61,7 @@ impl Snapshot {
         System {
             gate,
             log,
+            earlier_kinds: self.kinds.clone(),
             target,
             principals: self.principals.clone(),
             policy: self.policy.clone(),
@@ -78,14 +80,15 @@ impl Snapshot {
 
 impl System {
     fn into_snapshot(self) -> Snapshot {
-        let state = self.log.state.read().clone();
-        Snapshot { state, principals: self.principals, epoch: self.epoch, policy: self.policy }
+        let (state, kinds) = (self.log.state.read().clone(), self.kinds());
+        let Self { principals, epoch, policy, .. } = self;
+        Snapshot { state, kinds, principals, epoch, policy }
     }
 }
 
 pub(super) fn start_gate(state: State, data_key: DataKey) -> (Arc<Gate>, Arc<MemoryLog>) {
-    let node = state.node;
-    let log = Arc::new(MemoryLog::new(state));
+    let node = state.leader;
+    let log = MemoryLog::new(state);
     let settings = Settings {
         open_registration: false,
         data_key,

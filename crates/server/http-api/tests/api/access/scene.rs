@@ -40,7 +40,7 @@ pub(crate) struct Scene {
 impl Scene {
     pub(crate) async fn new() -> Self {
         let api = TestApi::policed(&[("gates", POLICY)]).await;
-        api.log.peers_answer.store(true, Ordering::SeqCst);
+        api.cluster.peers_answer.store(true, Ordering::SeqCst);
         sign(&api).await;
         let now = Timestamp::from_millisecond(api.log.leader_ms().try_into().unwrap()).unwrap();
         let kept = json!({

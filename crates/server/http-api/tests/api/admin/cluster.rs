@@ -42,7 +42,7 @@ async fn the_cluster_is_changed_by_those_who_operate_it() {
         api.post(&format!("/v1/cluster/{route}"), "", body.clone()).await.is(401);
     }
     assert_eq!(recorded(&api).await, [], "nothing was requested");
-    assert_eq!(api.log.changes.lock().len(), 0);
+    assert_eq!(api.cluster.changes.lock().len(), 0);
     for key in [&operator, &api.admin] {
         for route in ROUTES {
             let body = if route == "join-token" { json!({}) } else { json!({ "node": 2 }) };
@@ -54,7 +54,7 @@ async fn the_cluster_is_changed_by_those_who_operate_it() {
 #[tokio::test]
 async fn a_change_is_recorded_before_it_is_made() {
     let api = TestApi::open().await;
-    *api.log.change_answer.lock() = Ok(1_000);
+    *api.cluster.change_answer.lock() = Ok(1_000);
     let node = NodeId(3);
     #[rustfmt::skip]
     let cases = [
@@ -75,7 +75,7 @@ async fn a_change_is_recorded_before_it_is_made() {
         assert_eq!(got.body["change"], route.replace('-', "_"));
         assert_eq!((&got.body["index"], &got.body["leader_id"]), (&json!(1_000), &json!(1)));
         assert_eq!(got.header("gate-index"), "1000", "what was made, too");
-        let made = api.log.changes.lock()[number];
+        let made = api.cluster.changes.lock()[number];
         assert_eq!(made, (change, before + 1), "{route}: the ledger has it by then");
         assert_eq!(recorded(&api).await.last(), Some(&(kind.to_owned(), metadata)), "{route}");
     }
@@ -122,7 +122,7 @@ async fn what_cannot_be_read_is_refused_and_asked_of_nobody() {
         assert_eq!(got.text("field"), field, "{route} {body}");
     }
     assert_eq!(recorded(&api).await, []);
-    assert_eq!(api.log.changes.lock().len(), 0);
+    assert_eq!(api.cluster.changes.lock().len(), 0);
 }
 
 #[tokio::test]
@@ -136,7 +136,7 @@ async fn a_change_that_is_not_made_says_so() {
         (lost, 503, "outcome_unknown", json!("unknown")),
     ];
     for (error, status, code, outcome) in cases {
-        *api.log.change_answer.lock() = Err(error.clone());
+        *api.cluster.change_answer.lock() = Err(error.clone());
         let got = post(&api, "promote", &api.admin, json!({ "node": 3 })).await.is(status);
         assert_eq!((got.text("error"), &got.body["outcome"]), (code, &outcome));
         assert_eq!(got.text("message"), error.to_string());
@@ -150,11 +150,11 @@ async fn no_id_is_used_up_for_a_node_that_cannot_leave() {
     let got = post(&api, "remove", &api.admin, json!({ "node": 9 })).await.is(409);
     assert_eq!(got.text("error"), "cluster_change_refused");
     assert!(got.text("message").contains("node 9 is not a member"), "{}", got.body);
-    *api.log.voters.lock() = 1;
+    *api.cluster.voters.lock() = 1;
     let got = post(&api, "remove", &api.admin, json!({ "node": 1 })).await.is(409);
     assert!(got.text("message").contains("the only voter"), "{}", got.body);
     assert_eq!(recorded(&api).await, []);
-    assert_eq!(api.log.changes.lock().len(), 0);
+    assert_eq!(api.cluster.changes.lock().len(), 0);
     post(&api, "remove", &api.admin, json!({ "node": 2 })).await.is(200);
 }
 
@@ -165,11 +165,11 @@ async fn a_node_that_has_left_is_removed_again_without_a_trace() {
     post(&api, "remove", &api.admin, json!({ "node": 3 })).await.is(200);
     // Its outcome is unknown.
     post(&api, "remove", &api.admin, json!({ "node": 3 })).await.is(200);
-    assert_eq!(api.log.changes.lock().len(), 2);
-    *api.log.left.lock() = Some(NodeId(3));
+    assert_eq!(api.cluster.changes.lock().len(), 2);
+    *api.cluster.left.lock() = Some(NodeId(3));
     let again = post(&api, "remove", &api.admin, json!({ "node": 3 })).await.is(200);
     assert_eq!(again.body["index"].as_u64(), Some(api.log.applied()));
-    assert_eq!(api.log.changes.lock().len(), 2, "nothing is left to be made");
+    assert_eq!(api.cluster.changes.lock().len(), 2, "nothing is left to be made");
     assert_eq!(recorded(&api).await.len(), 1);
     post(&api, "remove", &api.agent, json!({ "node": 3 })).await.is(403);
 }
@@ -181,17 +181,17 @@ async fn a_repeat_is_recorded_once_and_made_until_it_is_so() {
         let (api, body) = (&api, json!({ "node": 3 }));
         async move { api.post_once("/v1/cluster/promote", &api.admin, "k", &body).await }
     };
-    *api.log.change_answer.lock() = Err(ChangeError::NoLeader);
+    *api.cluster.change_answer.lock() = Err(ChangeError::NoLeader);
     send().await.is(503);
-    *api.log.change_answer.lock() = Ok(50);
+    *api.cluster.change_answer.lock() = Ok(50);
     let again = send().await.is(200);
     assert_eq!(again.header("idempotency-replayed"), "true");
     assert_eq!(recorded(&api).await.len(), 1);
-    assert_eq!(api.log.changes.lock().len(), 2);
+    assert_eq!(api.cluster.changes.lock().len(), 2);
     let other = json!({ "node": 2 });
     let got = api.post_once("/v1/cluster/promote", &api.admin, "k", &other).await.is(422);
     assert_eq!(got.text("error"), "idempotency_key_reused");
-    assert_eq!(api.log.changes.lock().len(), 2, "and nothing is made");
+    assert_eq!(api.cluster.changes.lock().len(), 2, "and nothing is made");
 }
 
 #[tokio::test]

@@ -90,16 +90,16 @@ async fn the_level_is_raised_once_every_member_can_follow_and_none_holds_it() {
     ];
     for (change, expected, status) in cases {
         let api = TestApi::at_level(OLDEST_SERVING_LEVEL, false).await;
-        api.log.peers_answer.store(change.is_some(), Ordering::SeqCst);
-        *api.log.second_node.lock() = change.unwrap_or(|_| {});
+        api.cluster.peers_answer.store(change.is_some(), Ordering::SeqCst);
+        *api.cluster.second_node.lock() = change.unwrap_or(|_| {});
         let mut upgrade = tokio::spawn(api.gate.clone().run_upgrade());
         let waited = tokio::time::timeout(Duration::from_secs(60), &mut upgrade).await;
         assert!(waited.is_err(), "raised despite {expected:?}");
         assert_eq!(warnings(&api).await, expected);
         api.post("/v1/cluster/raise-level", &api.admin, json!({})).await.is(status);
 
-        api.log.peers_answer.store(true, Ordering::SeqCst);
-        *api.log.second_node.lock() = |_| {};
+        api.cluster.peers_answer.store(true, Ordering::SeqCst);
+        *api.cluster.second_node.lock() = |_| {};
         tokio::time::timeout(Duration::from_secs(2), upgrade).await.expect("raised").unwrap();
         assert_eq!(api.gate.feature_level(), Ok(FEATURE_LEVEL));
         assert_eq!(warnings(&api).await, [""; 0]);
@@ -112,8 +112,8 @@ async fn the_level_is_raised_once_every_member_can_follow_and_none_holds_it() {
 #[tokio::test]
 async fn a_cluster_with_nodes_of_the_previous_release_is_raised_to_their_level() {
     let api = TestApi::with_only_an_admin(TOO_LOW, false).await;
-    api.log.peers_answer.store(true, Ordering::SeqCst);
-    *api.log.second_node.lock() = |node| node.feature_level = OLDEST_SERVING_LEVEL;
+    api.cluster.peers_answer.store(true, Ordering::SeqCst);
+    *api.cluster.second_node.lock() = |node| node.feature_level = OLDEST_SERVING_LEVEL;
     assert_eq!(warnings(&api).await, ["feature_level_too_low 1", "upgrade_waits 2"]);
     let status = api.get("/v1/cluster", &api.admin).await.body.to_string();
     assert!(status.contains("raise the level before you upgrade it"), "{status}");

@@ -122,7 +122,7 @@ impl Archiving {
 
     /// Adds blocked intents until a new segment of the audit log has begun, and lets them age.
     pub(super) async fn fill_segment(&self) {
-        let size = query::tree_size(&self.api.log.state.lock().0).unwrap();
+        let size = query::tree_size(&self.api.log.state.read().rows).unwrap();
         let count = usize::try_from(SEGMENT_LEAVES + 1 - size % SEGMENT_LEAVES).unwrap();
         let spam = json!({ "resource": "notes", "payload": "spam" });
         send(&self.api, ndjson(&vec![spam; count])).await;
@@ -142,9 +142,9 @@ impl Archiving {
     }
 
     pub(super) fn is_live(&self, id: &str) -> bool {
-        let (state, id) = (self.api.log.state.lock(), id.parse().unwrap());
-        let namespaces = query::namespaces(&state.0).unwrap();
-        namespaces.iter().any(|one| query::head(&state.0, one.id, id).unwrap().is_some())
+        let (state, id) = (self.api.log.state.read(), id.parse().unwrap());
+        let namespaces = query::namespaces(&state.rows).unwrap();
+        namespaces.iter().any(|one| query::head(&state.rows, one.id, id).unwrap().is_some())
     }
 
     pub(super) async fn act(&self, id: &str, verb: &str, key: &str) -> TestResponse {

@@ -57,16 +57,15 @@ impl Site {
     pub(super) async fn unconfigured_copy(&self) -> TestApi {
         let (admin, agent) = (self.api.admin.clone(), self.api.agent.clone());
         let api = TestApi { admin, agent, ..TestApi::open().await };
-        api.log.advance_ms(self.api.log.leader_ms().saturating_sub(api.log.leader_ms()));
-        let state = self.api.log.state.lock().clone();
-        *api.log.state.lock() = state;
+        let state = self.api.log.state.read().clone();
+        *api.log.state.write() = state;
         api.tick().await;
         api
     }
 
     /// Submits blocked intents until one more audit segment can be sealed, and lets them age.
     pub(super) async fn fill(&self) -> Vec<String> {
-        let size = || query::tree_size(&self.api.log.state.lock().0).unwrap();
+        let size = || query::tree_size(&self.api.log.state.read().rows).unwrap();
         let (end, mut ids) = (size().next_multiple_of(256), Vec::new());
         while size() <= end {
             let mut body = basic(1);
@@ -101,15 +100,15 @@ impl Site {
     }
 
     pub(super) fn object_of(&self, id: &str) -> String {
-        let state = self.api.log.state.lock();
+        let state = self.api.log.state.read();
         let segment =
-            query::archive::intent_segment(&state.0, NamespaceId::DEFAULT, id.parse().unwrap());
+            query::archive::intent_segment(&state.rows, NamespaceId::DEFAULT, id.parse().unwrap());
         segment.unwrap().unwrap().object.unwrap().name
     }
 
     pub(super) fn is_live(&self, id: &str) -> bool {
-        let state = self.api.log.state.lock();
-        query::head(&state.0, NamespaceId::DEFAULT, id.parse().unwrap()).unwrap().is_some()
+        let state = self.api.log.state.read();
+        query::head(&state.rows, NamespaceId::DEFAULT, id.parse().unwrap()).unwrap().is_some()
     }
 
     fn with(api: TestApi, bucket: Arc<MemoryBucket>) -> Self {

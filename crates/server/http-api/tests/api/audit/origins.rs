@@ -55,7 +55,7 @@ pub(crate) async fn kinds(api: &TestApi, filter: &str) -> Vec<String> {
 
 /// The number of leaves that the live index lists under an address.
 pub(crate) fn indexed(api: &TestApi, address: &str) -> usize {
-    let state = &api.log.state.lock().0;
+    let state = &api.log.state.read().rows;
     let index = query::label_index(state, NamespaceId::DEFAULT).unwrap().unwrap();
     let label = Label::Address(address.parse::<IpAddr>().unwrap().into());
     let (namespaces, terms) =
@@ -70,8 +70,9 @@ pub(crate) fn indexed(api: &TestApi, address: &str) -> usize {
 fn rows_with_thief(api: &TestApi) -> Vec<Vec<u8>> {
     let bytes = THIEF.parse::<std::net::Ipv6Addr>().unwrap().octets();
     let has = |row: &[u8], part: &[u8]| row.windows(part.len()).any(|window| window == part);
-    let state = api.log.state.lock();
-    let rows = state.0.0.iter().map(|(key, row)| (key, [key.as_slice(), row.as_slice()].concat()));
+    let state = api.log.state.read();
+    let rows =
+        state.rows.0.iter().map(|(key, row)| (key, [key.as_slice(), row.as_slice()].concat()));
     let found = rows.filter(|(_, row)| has(row, &bytes) || has(row, THIEF.as_bytes()));
     found.map(|(key, _)| key.clone()).collect()
 }

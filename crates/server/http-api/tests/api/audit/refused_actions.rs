@@ -52,7 +52,7 @@ async fn an_entry_says_who_tried_what_and_why_it_was_refused() {
     assert_eq!((&own["intent_id"], &own["metadata"]["role"]), (&json!(id), &json!("agent")));
 
     let has = |row: &[u8], text: &str| row.windows(text.len()).any(|part| part == text.as_bytes());
-    let state = api.log.state.lock().0.clone();
+    let state = api.log.state.read().rows.clone();
     assert!(!state.0.values().any(|row| has(row, &secret) || has(row, "my own words")));
     let trail = api.get(&format!("/v1/intents/{id}/audit"), &api.agent).await.is(200);
     assert!(!trail.body.to_string().contains("action_refused"), "{}", trail.body);

@@ -47,7 +47,7 @@ async fn what_was_signed_is_given_whole_or_by_another_node() {
     }
     // The export has added an entry.
     sign(&api).await;
-    api.log.state.lock().0.0.get_mut(&table::leaf(1)).expect("it is there")[5] ^= 1;
+    api.log.state.write().rows.0.get_mut(&table::leaf(1)).expect("it is there")[5] ^= 1;
     for (router, key, path) in asked {
         let (status, body) = ask(router, key, path).await;
         let body: Value = serde_json::from_slice(&body).expect("a problem");

@@ -74,8 +74,8 @@ async fn step_that_is_blocked_at_its_claim_names_the_look_up() {
     let api = TestApi::policed(&[("basic", BASIC)]).await;
     call(&api).await;
     let (namespace, undo) = (NamespaceId::DEFAULT, approved_undo(&api).await.parse().unwrap());
-    let head = query::head(&api.log.state.lock().0, namespace, undo).unwrap().unwrap();
-    let plan = Plan::read(&api.log.state.lock().0, namespace, &head).unwrap().unwrap();
+    let head = query::head(&api.log.state.read().rows, namespace, undo).unwrap().unwrap();
+    let plan = Plan::read(&api.log.state.read().rows, namespace, &head).unwrap().unwrap();
     api.gate.advance_undo(namespace, undo, &mut Course::new(plan)).await.unwrap();
 
     let locks = "lookups: {lock: {destination: absent, path: /lock}}\n\

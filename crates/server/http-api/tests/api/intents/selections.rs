@@ -144,7 +144,7 @@ async fn an_index_finds_an_intent_behind_more_than_a_page_of_others() {
 async fn index_keys_are_secret_and_go_away_with_a_redaction() {
     let prefix = [table::prefix(NamespaceId::DEFAULT, Table::LeafTerms), vec![7]].concat();
     let keys = |api: &TestApi| -> Vec<Vec<u8>> {
-        let mut state = api.log.state.lock().0.clone();
+        let mut state = api.log.state.read().rows.clone();
         state.write(&ledger::query::with_recent_terms(&state).unwrap().into_writes());
         // A row has four bytes for each leaf besides the one in its key.
         let rows = state.0.into_iter().filter(|(key, _)| key.starts_with(&prefix));
