@@ -8,6 +8,7 @@ mod clocks;
 mod cluster;
 #[path = "../common/mod.rs"]
 mod common;
+mod contract;
 mod damage;
 mod joining;
 mod leadership;
