@@ -2,15 +2,13 @@
 //! again. Each time, every node encrypts its state, purges its log and replaces its snapshots,
 //! whatever fails meanwhile.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use gate::Gate;
 use rand::RngExt as _;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, NODES};
-use crate::http::Question;
+use crate::http::{AGAIN, Question};
 
 /// Smaller seeds have no operator: they are the recorded runs of the planted bugs.
 const FIRST_SEED: u64 = 4_000;
@@ -46,10 +44,24 @@ pub(crate) async fn rotate(cluster: &Cluster) {
     }
 }
 
-/// Lets a node raise the feature level once all nodes have plain rows to migrate.
-pub(crate) async fn upgrade(gate: Arc<Gate>) {
-    while gate.log().status().members.len() < NODES.count() {
-        tokio::time::sleep(Duration::from_millis(100)).await;
+/// Raises the feature level, which the nodes hold, once all of them have plain rows to migrate.
+pub(crate) async fn upgrade(cluster: &Cluster) {
+    cluster.known().await;
+    let (mut numbers, key) = (cluster.numbers(), cluster.admin_key.reveal());
+    let mut ask = async |method: &str, path: &str, body: Value| {
+        let question = Question { method, path, key, idempotency_key: None, body: &body };
+        question.answer(&mut numbers).await
+    };
+    loop {
+        let status = ask("GET", "/v1/cluster", Value::Null).await;
+        if status.body["nodes"].as_array().is_some_and(|all| all.len() == NODES.count()) {
+            // It is refused until every member has answered the node that is asked.
+            let answer = ask("POST", "/v1/cluster/raise-level", json!({})).await;
+            if answer.status == 200 {
+                return;
+            }
+            tracing::info!(?answer, "the feature level is not raised yet");
+        }
+        tokio::time::sleep(AGAIN).await;
     }
-    gate.run_upgrade().await;
 }

@@ -1,21 +1,20 @@
-//! One node: the real replica, gate, executor and HTTP server, on simulated sockets.
+//! One node: the real replica and everything that runs on it, with simulated sockets.
 
+use std::collections::BTreeMap;
+use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use archive::Archiver;
-use executor::Context;
-use gate::{DocumentChecks, Gate, Settings};
-use http_api::HttpConfig;
-use outbound::{AddressRule, Client, Roots, Secrets};
+use gate::Gate;
+use node::{Egress, Inbound, Node, Outbound, Settings, Sinks};
+use outbound::Roots;
 use platform::net::TcpListener;
 use replica::Replica;
-use tokio::sync::watch;
 use types::{Feature, NodeId};
 
 use crate::cluster::{Cluster, HTTP_PORT, NODES, RESTORED_NODE};
-use crate::encryption::{self, Operator};
+use crate::encryption::Operator;
 
 pub(crate) fn start_all(sim: &mut turmoil::Sim<'_>, cluster: &Rc<Cluster>, operator: Operator) {
     for id in NODES {
@@ -31,44 +30,23 @@ pub(crate) async fn run(id: u64, cluster: Rc<Cluster>, operator: Operator) -> tu
         peers = firewalls.guard(id, peers).await?;
     }
     let listener = TcpListener::bind(("0.0.0.0", HTTP_PORT)).await?;
-    let config = cluster.config(id).await;
+    let mut config = cluster.config(id).await;
+    config.holds_level = operator.upgrades;
     let replica = match Replica::start(config, Some(peers)).await {
         Ok(replica) => replica,
         Err(error) => return ended(&cluster, id, &error.to_string()),
     };
-    let settings = Settings {
-        open_registration: false,
-        data_key: cluster.data_key.clone(),
-        documents: DocumentChecks::default(),
-        witnesses: Vec::new(),
-    };
-    let gate = Gate::new(replica.clone(), NodeId(id), settings);
-    tokio::spawn(gate::run_tick(gate.clone(), std::future::pending()));
-    let key = gate::SigningKey::of_seed(&[id.to_le_bytes()[0]; 32]);
-    tokio::spawn(gate::run_checkpoints(gate.clone(), key, std::future::pending()));
-    tokio::spawn(gate.clone().run_watch());
+    let mut node = Node::start(replica.clone(), settings(&cluster, id), egress());
+    let gate = node.gate().clone();
     tokio::spawn(cluster.clocks.clone().check(id, gate.clone()));
     if id == 1 {
         bootstrap(&cluster, &replica, &gate, operator).await?;
     }
-    if operator.upgrades {
-        tokio::spawn(encryption::upgrade(gate.clone()));
-    }
     if let Some(archive) = &cluster.archive {
-        // A restored cluster would only export the same entries again.
-        let settings = archive.settings(id != RESTORED_NODE);
-        tokio::spawn(Archiver::new(gate.clone(), settings).run());
-        tokio::spawn(archive.clone().observe(id, replica.clone(), gate.clone()));
+        tokio::spawn(archive.clone().observe(id, replica.clone(), gate));
     }
-    // It is stopped when the node ends.
-    let (_running, stopping) = watch::channel(false);
-    tokio::spawn(executor::run(gate.clone(), Arc::new(context()), stopping));
-    let config = HttpConfig { version: "simulated", audit_is_public: false };
-    tokio::spawn(http_api::HttpServer::new(gate, config).serve(
-        listener,
-        http_api::Entrance::http1("http"),
-        std::future::pending(),
-    ));
+    let (server, entrance) = (node.open(Inbound::default()), http_api::Entrance::http1("http"));
+    tokio::spawn(server.serve(listener, entrance, std::future::pending()));
     let damage_found = async {
         while !replica.is_damaged() {
             tokio::time::sleep(Duration::from_secs(1)).await;
@@ -82,10 +60,28 @@ pub(crate) async fn run(id: u64, cluster: Rc<Cluster>, operator: Operator) -> tu
     ended(&cluster, id, &why)
 }
 
-/// What calls need: every simulated host may be called.
-fn context() -> Context {
-    let addresses = AddressRule::new(&["192.168.0.0/16"]).expect("a network");
-    Context::new(Client::new(addresses, Roots::none()), Secrets::new(Vec::new()).expect("none"))
+fn settings(cluster: &Cluster, id: u64) -> Settings {
+    Settings {
+        id: NodeId(id),
+        version: "simulated",
+        open_registration: false,
+        data_key: cluster.data_key.clone(),
+        audit_key: gate::SigningKey::of_seed(&[id.to_le_bytes()[0]; 32]),
+        audit_is_public: false,
+        drain: Duration::ZERO,
+        // A restored cluster would only export the same entries again.
+        archive: cluster.archive.as_ref().map(|archive| archive.settings(id != RESTORED_NODE)),
+        // Only `qgate doctor` uses it.
+        backup: None,
+    }
+}
+
+/// Every simulated host may be called.
+fn egress() -> Egress {
+    let hosts = vec!["192.168.0.0/16".to_owned()];
+    let outbound = Outbound { allow: hosts.clone(), webhooks_allow: hosts, ..Outbound::default() };
+    Egress::new(&outbound, &BTreeMap::new(), &Sinks::default(), Roots::none(), Path::new("."))
+        .expect("the settings are valid")
 }
 
 /// A node cannot continue. That is a violation unless its disk has failed.

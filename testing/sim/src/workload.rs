@@ -54,6 +54,9 @@ pub(crate) fn start_target(sim: &mut turmoil::Sim<'_>, cluster: &Cluster) {
 
 /// Prepares the cluster, runs all clients to their end, and checks the result.
 async fn run_clients(cluster: Rc<Cluster>, seed: u64) -> turmoil::Result {
+    if Operator::of(seed).upgrades {
+        encryption::upgrade(&cluster).await;
+    }
     let keys = judge::prepare(&cluster, &judge::ordinary_gates(&cluster)).await;
     let mut asking = Vec::new();
     let mut numbers = cluster.numbers();
