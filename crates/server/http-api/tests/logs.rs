@@ -10,7 +10,6 @@ mod support;
 use std::io;
 use std::sync::Arc;
 
-use http_api::HttpConfig;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -154,8 +153,7 @@ async fn check_log(captured: &Captured) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let (stop, stopped) = oneshot::channel::<()>();
-    let config = HttpConfig { version: "0.0.0-test", audit_is_public: false };
-    let serving = http_api::HttpServer::new(api.gate.clone(), config).serve(
+    let serving = api.node.routes(node::Inbound::default()).serve(
         listener,
         http_api::Entrance::plain("http"),
         async move {

@@ -1,19 +1,23 @@
-//! A gate with an in-memory log, and a client that calls the router in process.
+//! A passive node on a log in memory, and a client that calls the router in process.
 
 mod answers;
 mod cluster;
 
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{HeaderMap, Request, StatusCode};
 use cluster_keys::seal::DataKey;
 use cluster_log::{Log as _, Reach};
-use gate::{DocumentChecks, Gate, Settings};
-use http_api::{Exporter, HttpConfig};
+use gate::{Gate, SigningKey};
+use http_api::Exporter;
 use memory_log::{MemoryLog, State};
+use node::{Egress, Inbound, Node, Outbound, Settings, Sinks};
+use outbound::{Roots, Secret};
 use serde_json::{Value, json};
 use tower::ServiceExt;
 use types::{LogTime, NodeId};
@@ -25,6 +29,8 @@ pub(crate) struct TestApi {
     pub(crate) log: Arc<MemoryLog>,
     pub(crate) cluster: Arc<InventedCluster>,
     pub(crate) router: Router,
+    #[allow(dead_code, reason = "some programs only keep it running")]
+    pub(crate) node: Node,
     pub(crate) gate: Arc<Gate>,
     /// The metrics of this server, separate from those of other tests.
     pub(crate) exporter: Exporter,
@@ -88,34 +94,29 @@ impl TestApi {
         // Some tests edit or replace the rows, and no effect announces that.
         log.expires_caches.store(true, Ordering::SeqCst);
         let cluster = InventedCluster::around(&log);
-        let documents = DocumentChecks {
-            secret_declared: Arc::new(|name, namespace| {
-                name.starts_with("known_") && namespace == "default"
-            }),
-            check_destination: Some(Arc::new(|destination| {
-                let open = destination.texts().any(|text| text.ends_with("{{"));
-                if open { Err("request.body: a template is never closed".into()) } else { Ok(()) }
-            })),
-            check_webhook: Some(Arc::new(|url| {
-                let private = url.contains("//10.");
-                if private { Err("10.0.0.7 is a private address".into()) } else { Ok(()) }
-            })),
-            ..DocumentChecks::default()
+        let settings = Settings {
+            id: NodeId(1),
+            version: "0.0.0-test",
+            open_registration,
+            data_key: DataKey::draw(),
+            audit_key: SigningKey::of_seed(&[1; 32]),
+            audit_is_public: false,
+            drain: Duration::ZERO,
+            archive: None,
+            backup: None,
         };
-        let (data_key, witnesses) = (DataKey::draw(), Vec::new());
-        let settings = Settings { open_registration, data_key, documents, witnesses };
         let exporter = Exporter::new().expect("every histogram has buckets");
-        let gate = exporter.within(|| Gate::new(log.clone(), NodeId(1), settings));
-        tokio::spawn(gate.clone().run_watch());
+        let node = exporter.within(|| Node::passive(log.clone(), &settings, egress()));
+        let gate = node.gate().clone();
         let admin = gate::keys::ApiKey::draw();
         let made = gate.bootstrap_at(level, &"c".repeat(32), &admin).await;
         assert!(made.expect("bootstrap is answered"), "the first admin gets a key");
-        let config = HttpConfig { version: "0.0.0-test", audit_is_public: false };
-        let router = exporter.within(|| http_api::HttpServer::new(gate.clone(), config).routes());
+        let router = exporter.within(|| node.routes(Inbound::default()).routes());
         Self {
             log,
             cluster,
             router,
+            node,
             gate,
             exporter,
             admin: admin.reveal().to_owned(),
@@ -234,6 +235,16 @@ impl TestApi {
     pub(crate) async fn submit(&self, body: Value) -> String {
         self.post("/v1/intents", &self.agent, body).await.is(200).text("intentId").to_owned()
     }
+}
+
+/// Declares the secrets that the tests' documents name, in the default namespace.
+fn egress() -> Egress {
+    let mut secret = Secret::parse("env:QGATE_TEST_UNSET", &["*".to_owned()]).expect("a source");
+    secret.namespaces = vec!["default".to_owned()];
+    let names = ["a", "crm", "in", "sign", "slack", "token"];
+    let secrets = names.map(|name| (format!("known_{name}"), secret.clone())).into();
+    Egress::new(&Outbound::default(), &secrets, &Sinks::default(), Roots::none(), Path::new("/"))
+        .expect("valid settings")
 }
 
 /// A request with a key; an empty key is none.

@@ -29,8 +29,7 @@ const GATES: &str = "gates:
 /// Makes the following requests come from this address.
 pub(crate) fn call_from(api: &mut TestApi, address: &str) {
     let peer = Peer { address: address.parse().ok(), name: None };
-    let config = http_api::HttpConfig { version: "0.0.0-test", audit_is_public: false };
-    let routes = http_api::HttpServer::new(api.gate.clone(), config).routes();
+    let routes = api.node.routes(node::Inbound::default()).routes();
     api.router = routes.layer(Extension(peer));
 }
 

@@ -1,6 +1,5 @@
 //! Serving over a socket: answers, keeps connections, and closes in order.
 
-use http_api::HttpConfig;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
@@ -32,8 +31,7 @@ async fn a_long_poll_is_answered_and_the_server_closes_when_it_is_told_to() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let (stop, stopped) = oneshot::channel::<()>();
-    let config = HttpConfig { version: "0.0.0-test", audit_is_public: false };
-    let serving = http_api::HttpServer::new(api.gate.clone(), config).serve(
+    let serving = api.node.routes(node::Inbound::default()).serve(
         listener,
         http_api::Entrance::plain("http"),
         async move {
