@@ -7,6 +7,7 @@ import sys
 import uuid
 from types import SimpleNamespace
 
+import pydantic
 import pytest
 from support import DEADLINE, POLICIES, ROOT, Server, background, rotate_key
 
@@ -96,6 +97,28 @@ def test_an_approval_without_a_key_outlasts_a_rotation(real):
     with pytest.raises(qg.Held):
         call(client, "us")
     assert call(client, "eu") == "A-1"
+
+
+class Order(pydantic.BaseModel):
+    id: uuid.UUID = pydantic.Field(default_factory=uuid.uuid4)
+
+
+def test_a_doubt_with_a_generated_default_outlasts_a_rotation(real):
+    writes = []
+
+    def pay(order: Order):
+        writes.append(order.id)
+        raise TimeoutError
+
+    def call(client, scope):
+        return client.guard("allow.r", scope=scope, hold="tell")(pay)(Order())
+
+    call(real.agent, "eu")
+    client = rotated(real, real.agent)
+    assert "In doubt" in call(client, "eu")
+    assert len(writes) == 1
+    call(client, "us")
+    assert len(set(writes)) == 2
 
 
 @pytest.mark.parametrize("released", ["ed34ae8a"], indirect=True)

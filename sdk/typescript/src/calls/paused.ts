@@ -65,8 +65,9 @@ export function hasOriginOf(client: Client, call: AnyCall, intent: Intent): bool
  */
 export async function isIntentOf(client: Client, call: AnyCall, intent: Intent): Promise<boolean> {
   // If the intent ends meanwhile, the question creates another, which must not run by itself.
-  const mayAsk = intent.wasHeld && ["held", "allowed", "in_doubt"].includes(intent.phase);
-  if (!mayAsk || !isAlike(call, intent)) return false;
+  // A doubt is always worth that risk, since its repeat would otherwise write again.
+  const isOpenHold = intent.wasHeld && ["held", "allowed"].includes(intent.phase);
+  if (!(isOpenHold || intent.phase === "in_doubt") || !isAlike(call, intent)) return false;
   try {
     const answer = await send(client, call, { callId: call.pausedAs, query: { twins: "refuse" } });
     if (!answer.isEarlier) await client.cancel(answer.intent.id, { reason: ABANDONED });

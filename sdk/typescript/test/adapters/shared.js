@@ -337,6 +337,18 @@ export function testAdapter(dev, framework) {
     assert.equal(runs, 1);
   });
 
+  test("a doubt with generated defaults outlasts a new API key", async () => {
+    const ids = [];
+    const lose = ({ id }) => Promise.reject(new Error(`lost ${ids.push(id)}`));
+    const { start, rotate } = await setUp(ALLOW, lose, generating);
+    await start("c1", [ORDER]);
+    await rotate();
+    assert.match((await start("c1", [ORDER])).told, /In doubt/);
+    assert.equal(ids.length, 1);
+    await start("c2", [ORDER]);
+    assert.equal(new Set(ids).size, 2);
+  });
+
   test("a declared error goes to the framework", async () => {
     const fail = () => Promise.reject(new RangeError("declined"));
     const { start, intents } = await setUp({ ...ALLOW, notDone: [RangeError] }, fail);

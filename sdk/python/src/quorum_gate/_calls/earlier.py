@@ -156,6 +156,13 @@ async def first_form(api: Api, call: Call, twins: Sequence[Intent] | None) -> Fo
     return own
 
 
+async def like_doubts(api: Api, call: Call) -> AsyncIterator[Call]:
+    """The call with the generated values of each equal call in doubt, whatever its digests."""
+    if may_miss_join(call) and repeated_phases(call):
+        async for _, form in _matches(api, call, ["in_doubt"], any_origin=True):
+            yield changed(call, arguments=form.payload)
+
+
 async def other_forms(api: Api, call: Call) -> AsyncIterator[Form]:
     """What to try if the call's key is taken. The gate accepts only the form that the key has."""
     own, origin = own_form(api, call), call.origin
@@ -258,7 +265,11 @@ def _twin_digest(secret: str, call: Call) -> str:
 
 
 async def _matches(
-    api: Api, call: Call, phases: Sequence[str | None], twins: Sequence[Intent] | None = None
+    api: Api,
+    call: Call,
+    phases: Sequence[str | None],
+    twins: Sequence[Intent] | None = None,
+    any_origin: bool = False,
 ) -> AsyncIterator[tuple[Intent, Form]]:
     """The intents of the call, and those that it may have had before it stated a scope."""
     secret, unscoped = api.transport.settings.api_key, unscoped_calls(call)
@@ -275,7 +286,7 @@ async def _matches(
         return call.has_own_key or "twin" in digests
 
     def fits(digests: Mapping[str, str]) -> bool:
-        return main_digest(digests, "origin") in origins or is_inferred(digests)
+        return any_origin or main_digest(digests, "origin") in origins or is_inferred(digests)
 
     for phase in phases:
         async for row in api.twins.marked(call.resource, call.action, fits, phase, twins):

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from .._api import Api
@@ -29,6 +29,7 @@ from .earlier import (
     first_form,
     is_marked,
     lasting_digest,
+    like_doubts,
     may_miss_join,
     other_forms,
     own_form,
@@ -139,6 +140,8 @@ class _Submit:
                 twins = await api.twins.named_by(error)
                 await self._refuse_doubt_of_other_key(error.body)
         form = await first_form(api, call, twins)
+        if form.payload is call.arguments and (doubt := await self._doubt_of_other_key()):
+            return doubt
         try:
             return await self._after_search(form, twins)
         except KeyReused:
@@ -146,6 +149,20 @@ class _Submit:
                 with suppress(KeyReused):
                     return await self._after_search(form, None)
             raise
+
+    async def _doubt_of_other_key(self) -> Submitted | None:
+        """Asks the gate, which joins the call to its own doubt, and refuses any other as a twin."""
+        async for call in like_doubts(self.api, self.call):
+            headers = {**self.headers, "Gate-Call-Metadata": lasting_digest(call)}
+            try:
+                return await replace(self, headers=headers)._unless_twins(own_form(self.api, call))
+            except KeyReused:
+                break
+            except Refused as error:
+                if error.code != "twins_open":
+                    raise
+                await self._refuse_doubt_of_other_key(error.body)
+        return None
 
     async def _unless_twins(self, form: Form) -> Submitted:
         found = await self._send_once_indexed(form)
