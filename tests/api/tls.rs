@@ -178,7 +178,7 @@ fn a_client_certificate_stands_for_its_principal_and_nothing_else_does() {
         answer["intentId"].as_str().unwrap().to_owned()
     };
     let first = submitted();
-    site.as_admin(&["agent", "rotate-key", &id]);
+    site.as_admin(&["agent", "rotate-key", &id, "--overlap", "0s"]);
     assert_eq!(submitted(), first, "its idempotency keys outlast an API key");
     site.as_admin(&["agent", "suspend", &id]);
     assert!(said(&site.qgate("https://localhost", &list)).contains("suspended"));

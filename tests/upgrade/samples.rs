@@ -97,7 +97,7 @@ async fn an_older_standing_approval_for_a_statement_is_outdated() {
     let (_node, admin) = sample.serve().await;
     let intent = get(&admin, &format!("/v1/intents/{}", sample.text("/intents/statement"))).await;
     let rotate = ["v1", "agents", intent["sender_agent_id"].as_str().unwrap(), "rotate-key"];
-    let key = admin.send(Request::post(&rotate, &json!({}))).await.unwrap();
+    let key = admin.send(Request::post(&rotate, &json!({ "overlap_seconds": 0 }))).await.unwrap();
     sample.admin_key = key.text("apiKey").unwrap().to_owned();
     let payload = json!({ "sql": "DELETE FROM invoices WHERE id = 2" });
     let intent = json!({ "resource": "tools", "payload": payload });

@@ -126,7 +126,8 @@ async fn the_uncommented_examples_guard_a_database() {
     let intent = json!({ "resource": "crm.contacts", "payload": { "records": records } });
     site.write("intent.json", intent.to_string());
     let key = |command: &str| site.json(command)["apiKey"].as_str().unwrap().to_owned();
-    let (agent, alice) = (key("qgate agent register bot"), key("qgate agent rotate-key alice"));
+    let agent = key("qgate agent register bot");
+    let alice = key("qgate agent rotate-key alice --overlap 0s");
     let held = site.json(&format!("qgate --key {agent} intent submit intent.json"));
     let id = held["intentId"].as_str().unwrap();
     let shown = || site.json(&format!("qgate intent show {id}"));

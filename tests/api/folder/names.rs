@@ -36,7 +36,9 @@ fn a_rotated_key_stops_working_unless_an_overlap_is_given() {
         site.command(&format!("qgate --key {key} whoami")).output().unwrap().status.success()
     };
     let first = key("qgate agent register bot");
-    let second = key("qgate agent rotate-key bot");
+    let unstated = site.command("qgate agent rotate-key bot").output().unwrap();
+    assert!(String::from_utf8_lossy(&unstated.stderr).contains("--overlap") && works(&first));
+    let second = key("qgate agent rotate-key bot --overlap 0s");
     assert!(!works(&first));
     key("qgate agent rotate-key bot --overlap 1h");
     assert!(works(&second));

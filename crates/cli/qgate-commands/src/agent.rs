@@ -147,14 +147,14 @@ pub(crate) struct RoleArgs {
     role: Role,
 }
 
-/// Issue a new API key, which is shown only once. Older keys stop working at once.
+/// Issue a new API key, which is shown only once. Older keys stay valid for the --overlap time.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate agent rotate-key agt_45c0f6b0910eccd2 --overlap 1h")]
 pub(crate) struct RotateArgs {
     #[command(flatten)]
     agent: AgentRef,
-    /// Keep older keys valid for this long, e.g. 1h
-    #[arg(long, value_name = "TIME", default_value = "0s", value_parser = seconds)]
+    /// How long older keys stay valid, e.g. 1h. After a leak, use `0s`
+    #[arg(long, value_name = "TIME", value_parser = seconds)]
     overlap: u64,
 }
 
@@ -188,7 +188,8 @@ pub(crate) async fn run(global: &Global, command: AgentCommand) -> Outcome {
             let body = api::RotateKeyRequest { overlap_seconds: Some(args.overlap) };
             let answer: TypedBody<api::RotatedKey> =
                 change(&client, args.agent, "rotate-key", &body).await?;
-            note(&kept_or_lost(&answer.data.agent_id, answer.data.api_key.as_deref()));
+            let key = answer.data.api_key.as_deref();
+            note(&kept_or_lost(&answer.data.agent_id, key, args.overlap));
             output.answer(&answer, ROTATED);
         }
     }
@@ -233,7 +234,7 @@ pub(crate) async fn register(
     let request = Request::post(&["v1", "agents", "register"], body);
     let answer = client.fetch(request).await?;
     global.output().answer(&answer, columns);
-    note(&kept_or_lost(&answer.data.agent_id, answer.data.api_key.as_deref()));
+    note(&kept_or_lost(&answer.data.agent_id, answer.data.api_key.as_deref(), 0));
     for warning in &answer.data.warnings {
         note(&format!("warning: {}", harmless(warning)));
     }
@@ -242,11 +243,12 @@ pub(crate) async fn register(
 
 /// What to do about a key: store it, or create another if the first response was lost and the key
 /// with it.
-fn kept_or_lost(agent: &str, key: Option<&str>) -> String {
+fn kept_or_lost(agent: &str, key: Option<&str>, overlap: u64) -> String {
     match key {
         Some(_) => SHOWN_ONCE.to_owned(),
         None => format!(
-            "the response with the key was lost; create another key: qgate agent rotate-key {agent}"
+            "the response with the key was lost; create another key: \
+             qgate agent rotate-key {agent} --overlap {overlap}s"
         ),
     }
 }

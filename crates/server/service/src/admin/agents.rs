@@ -267,10 +267,14 @@ async fn rotate_key(
     let seconds_max = KEY_OVERLAP_MS_MAX / 1_000;
     let mut fields = Fields::of(body.value);
     respell_by(&mut fields, &OF_ROTATIONS)?;
-    let overlap =
-        fields.whole(field!(RotateKeyRequest, overlap_seconds), seconds_max)?.unwrap_or(0);
+    let overlap = fields.whole(field!(RotateKeyRequest, overlap_seconds), seconds_max)?;
     // If a misspelled overlap were ignored, the old key would expire while still in use.
     fields.nothing_else(&[])?;
+    if overlap.is_none() && call.caller.agent.id == id && call.caller.agent.role.may_administer() {
+        let message = "required for your own key, because with 0 a lost answer locks you out";
+        return Err(Problem::invalid(field!(RotateKeyRequest, overlap_seconds), message));
+    }
+    let overlap = overlap.unwrap_or(0);
     let span = Duration::from_secs(overlap);
     let made = call.app.gate.rotate_key(&call.caller, id, span, request_key).await?;
     let (reply, replayed) = made.answer.unwrapped();

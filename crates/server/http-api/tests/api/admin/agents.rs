@@ -230,3 +230,13 @@ async fn a_rotated_key_ends_at_once_or_after_the_overlap() {
     let got = api.post(&path, &api.admin, far).await.is(400);
     assert_eq!(got.text("field"), "$.overlap_seconds");
 }
+
+#[tokio::test]
+async fn an_admin_must_state_the_overlap_of_their_own_key() {
+    let api = TestApi::open().await;
+    let (id, key) = api.register("ada", "admin").await;
+    let path = format!("/v1/agents/{id}/rotate-key");
+    let got = api.post(&path, &key, json!({})).await.is(400);
+    assert_eq!(got.text("field"), "$.overlap_seconds");
+    api.post(&path, &key, json!({ "overlap_seconds": 0 })).await.is(201);
+}
