@@ -73,6 +73,8 @@ async fn round(chain: &Chain, end: &mut Option<End>) -> Result<(), BackupError> 
         Some(known) => known,
         None => chain.find_end().await?,
     };
+    let is_first = chain.confirmed.lock().is_none();
     chain.catch_up(end.insert(known)).await?;
-    marker::set(&chain.core, &chain.settings)
+    // From then on, the checks for a successor keep the file.
+    if is_first { marker::set(&chain.core, &chain.settings) } else { Ok(()) }
 }
