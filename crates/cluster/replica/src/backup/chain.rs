@@ -15,7 +15,7 @@ use store::log::LogStore;
 use types::{Digest, LogTime};
 
 use crate::backup::error::BackupError;
-use crate::backup::folder::{Folder, LOG, OBJECT_BYTES, blocking};
+use crate::backup::folder::{Folder, LOG, OBJECT_BYTES, SKIPPED_SEGMENTS_MAX, blocking};
 use crate::backup::histories;
 use crate::backup::segment::{Base, Catalog, Segment, Status};
 use crate::backup::settings::BackupSettings;
@@ -83,8 +83,8 @@ impl Chain {
 
     /// If the end that this finds is too early, the next upload finds its number taken.
     pub(super) async fn find_end(&self) -> Result<End, BackupError> {
-        let number = self.folder.last_segment().await?;
-        Ok(End { number, catalog: self.folder.catalog(number).await?, head: 0 })
+        let (number, catalog) = self.folder.last_segment(SKIPPED_SEGMENTS_MAX).await?;
+        Ok(End { number, catalog, head: 0 })
     }
 
     /// Uploads all entries that are applied now. After an error, `end` is still valid.

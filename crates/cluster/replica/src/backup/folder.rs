@@ -34,7 +34,7 @@ pub(super) const PARTS_AT_ONCE: usize = 4;
 const DELETIONS_AT_ONCE: usize = 1_000;
 
 /// How many damaged segments at the end are skipped in search of a catalog.
-const SKIPPED_SEGMENTS_MAX: usize = 1_000;
+pub(super) const SKIPPED_SEGMENTS_MAX: usize = 1_000;
 
 const NUMBER_DIGITS: usize = 12;
 
@@ -161,21 +161,32 @@ impl Folder {
         Ok(last)
     }
 
-    /// The newest segment according to the heads, which are far fewer than the segments.
-    pub(super) async fn last_segment(&self) -> Result<u64, BackupError> {
-        match self.last_number(HEAD).await? {
-            0 => self.last_number(LOG).await,
-            number => Ok(number),
+    /// The number of the newest segment, and the newest catalog among this many segments.
+    pub(super) async fn last_segment(
+        &self,
+        segments: usize,
+    ) -> Result<(u64, Option<Catalog>), BackupError> {
+        // There are far fewer heads than segments.
+        let mut last = match self.last_number(HEAD).await? {
+            0 => self.last_number(LOG).await?,
+            number => number,
+        };
+        let mut newest = None;
+        // A leader may have stopped between a segment and its head.
+        loop {
+            match self.segment(last + 1).await {
+                Ok(segment) => newest = Some(segment.catalog),
+                Err(BackupError::Changed(_)) => newest = None,
+                Err(BackupError::Missing(_)) => break,
+                Err(error) => return Err(error),
+            }
+            last += 1;
         }
+        Ok((last, if newest.is_some() { newest } else { self.catalog(last, segments).await? }))
     }
 
-    /// The newest catalog that can be read, from segment `last` backwards.
-    pub(super) async fn catalog(&self, last: u64) -> Result<Option<Catalog>, BackupError> {
-        self.catalog_among(last, SKIPPED_SEGMENTS_MAX).await
-    }
-
-    /// The same, among this many segments.
-    pub(super) async fn catalog_among(
+    /// The newest catalog that can be read among this many segments, from `last` backwards.
+    pub(super) async fn catalog(
         &self,
         last: u64,
         segments: usize,

@@ -12,7 +12,7 @@ use types::LogTime;
 
 use crate::backup::chain::HEARTBEAT_MS;
 use crate::backup::error::{BackupError, BackupKind, ListedBackup};
-use crate::backup::folder::{BASE, Folder, HEAD, LOG, folder_name};
+use crate::backup::folder::{BASE, Folder, HEAD, LOG, SKIPPED_SEGMENTS_MAX, folder_name};
 use crate::backup::segment::{Catalog, Status};
 use crate::config::master_key;
 
@@ -59,9 +59,8 @@ pub(super) async fn relatives(
         if folder.name() == own.name() {
             continue;
         }
-        let last = folder.last_segment().await?;
-        let catalog = folder.catalog(last).await?.unwrap_or_default();
-        let other = History { folder, last, catalog };
+        let (last, catalog) = folder.last_segment(SKIPPED_SEGMENTS_MAX).await?;
+        let other = History { folder, last, catalog: catalog.unwrap_or_default() };
         found.extend((last > 0 && other.is_related(&own.cluster_id, ancestors)).then_some(other));
     }
     Ok(found)
@@ -120,7 +119,7 @@ impl History {
         for kind in [BASE, HEAD, LOG] {
             last = last.max(folder.last_number(kind).await?);
         }
-        let catalog = folder.catalog(last).await?.unwrap_or_default();
+        let catalog = folder.catalog(last, SKIPPED_SEGMENTS_MAX).await?.unwrap_or_default();
         Ok((last > 0).then_some(Self { folder, last, catalog }))
     }
 

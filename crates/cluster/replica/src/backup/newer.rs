@@ -9,7 +9,6 @@ use cluster_keys::seal::DataKey;
 use crate::backup::error::{BackupError, ListedBackup};
 use crate::backup::folder::Folder;
 use crate::backup::histories::{self, History};
-use crate::backup::segment::Catalog;
 use crate::config::master_key;
 use crate::membership::restore::Restored;
 use crate::raft::codec;
@@ -33,16 +32,12 @@ pub async fn newer_backup(
         cluster_id: restored.old_cluster_id.clone(),
         created_at: restored.old_created_at,
     };
-    let mut last = folder.last_segment().await?;
-    // A leader may have stopped between a segment and its head.
-    loop {
-        match folder.segment(last + 1).await {
-            Ok(_) => last += 1,
-            Err(BackupError::Missing(_)) => break,
-            Err(error) => return Err(error),
-        }
-    }
-    let catalog = if last > 0 { folder.segment(last).await?.catalog } else { Catalog::default() };
+    let (last, catalog) = folder.last_segment(1).await?;
+    let catalog = match catalog {
+        // The error names the damage.
+        None if last > 0 => folder.segment(last).await?.catalog,
+        found => found.unwrap_or_default(),
+    };
     let others = histories::relatives(&folder, &catalog.ancestors).await?;
     let own = History { folder, last, catalog };
     let successors = others.iter().filter(|other| other.replaces(&own, None));

@@ -174,9 +174,8 @@ async fn check(core: &Core, settings: &BackupSettings) -> Result<Finding, Backup
 }
 
 async fn newest_record(folder: Folder) -> Result<History, BackupError> {
-    let last = folder.last_segment().await?;
-    let catalog = folder.catalog_among(last, SEGMENTS_TRIED_MAX).await?.unwrap_or_default();
-    Ok(History { folder, last, catalog })
+    let (last, catalog) = folder.last_segment(SEGMENTS_TRIED_MAX).await?;
+    Ok(History { folder, last, catalog: catalog.unwrap_or_default() })
 }
 
 /// Keeps the result of a check, and logs a new kind of doubt.

@@ -59,6 +59,25 @@ async fn a_cluster_waits_for_its_bucket_and_stops_when_that_shows_a_successor() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_take_over_counts_even_if_its_head_was_never_uploaded() {
+    let site = Site::new();
+    stop(site.create(1).await).await;
+    site.restore(4, None).await.unwrap();
+    let new = start(site.config(4)).await;
+    backed_up(&new).await;
+    let heads = site.objects("/head/");
+    take_over(&new).await;
+    backed_up(&new).await;
+    stop(new).await;
+    site.objects("/head/").iter().for_each(|head| fs::remove_file(head).unwrap());
+    heads.iter().for_each(|head| fs::write(head, "").unwrap());
+
+    let old = start(site.config(1)).await;
+    until("it is replaced", || old.cluster_mode() == Some(ClusterMode::Replaced)).await;
+    stop(old).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_that_misses_its_backup_waits_for_the_mount_or_an_operator() {
     for is_lost in [false, true] {
         let site = Site::new();
