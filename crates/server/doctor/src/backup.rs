@@ -33,11 +33,6 @@ pub(crate) async fn examine(context: &Context<'_>, checks: &mut Checks) {
         return;
     };
     checks.plan(&[(BUCKET, true), (UPLOADS, true)]);
-    if let Some(awaited) = log.status().warnings.iter().find(|one| one.code == "backup_awaited") {
-        let cure = "see docs/reference/recovery.md#if-the-old-cluster-returns";
-        checks.fail(BUCKET, awaited.message.as_str(), cure);
-        return;
-    }
     if !context.may_connect(checks) {
         return;
     }

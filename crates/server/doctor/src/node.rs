@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use api::{CheckResult, DoctorCheck, DoctorRequest};
 use bucket::Bucket;
-use cluster_log::{Examiner, ProposeError};
+use cluster_log::Examiner;
 use futures::future::join_all;
 use gate::{Freshness, Gate, GateError, RuleReads};
 use ledger::query::{self, Read};
@@ -111,19 +111,27 @@ impl NodeDoctor {
         let tried = subjects.iter().map(|subject| self.examine_one(&context, subject, deadline));
         let mut checks: Vec<_> = join_all(tried).await.into_iter().flatten().collect();
         if !context.may_connect {
-            let (message, cure) = if checked == Err(ProposeError::AwaitsBackup) {
-                (
+            let warnings = self.gate.log().status().warnings;
+            let awaited = warnings.iter().find(|one| one.code == "backup_awaited");
+            let (result, message, cure) = match awaited {
+                Some(awaited) if context.shows_details => (
+                    CheckResult::Problem,
+                    awaited.message.as_str(),
+                    "see docs/reference/recovery.md#if-the-old-cluster-returns",
+                ),
+                Some(_) => (
+                    CheckResult::Warning,
                     "this cluster awaits its backup, so it connects nowhere",
                     "follow the warning in `qgate cluster status`",
-                )
-            } else {
-                (
+                ),
+                None => (
+                    CheckResult::Warning,
                     "this cluster is a restored copy or may be replaced, so it connects nowhere",
                     "run `qgate doctor` on the cluster that is in production, or here after the \
                      take-over that docs/guides/operate/recovery.md describes",
-                )
+                ),
             };
-            let check = DoctorCheck::new("cluster", None, "mode", CheckResult::Warning, message);
+            let check = DoctorCheck::new("cluster", None, "mode", result, message);
             checks.push(check.with_cure(cure));
         }
         Ok(checks)
