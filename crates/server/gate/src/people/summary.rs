@@ -54,6 +54,8 @@ pub struct Summary {
     pub is_blocked: bool,
     /// Whether a standing approval can cover intents of its kind, as long as its rules are current.
     pub is_coverable: bool,
+    /// Whether its decision has asked for look-ups.
+    pub has_lookups: bool,
     description: OnceLock<Description>,
     /// Whether a budget or an order rule applies to it.
     pub(crate) has_accounts: bool,
@@ -174,6 +176,7 @@ impl Summary {
             impact,
             is_blocked: content.decision.outcome == types::Outcome::Block
                 || (content.decision.unchecked().is_some() && !content.decision.retries_lookups()),
+            has_lookups: content.decision.lookups().is_some(),
             has_accounts: content.decision.grounds.as_ref().is_some_and(|it| !it.stakes.is_empty()),
             sameness: review_sameness(head.agent, &content, stored.as_deref()).by_value,
             request: RequestDigests::new(head.agent, &content),

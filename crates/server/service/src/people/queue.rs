@@ -169,7 +169,9 @@ async fn listed<T: Serialize + 'static>(call: Authed, show: Show<T>) -> Answered
             };
             let asked = (about, held.summary.resource.as_str());
             let delegators = approver.delegators(&delegations, asked, progress.time)?;
-            let is_being_read = query::lookup_retry(state, &held.head)?.is_some()
+            // `waiting` costs more, and names only the preview if that has failed too.
+            let is_being_read = held.summary.has_lookups
+                && query::lookup_retry(state, &held.head)?.is_some()
                 || held.summary.preview.as_ref().is_some_and(|row| row.wanted.is_some())
                     && waiting()? == WaitingFor::Read(OwnRead::Preview);
             let entry = Entry::new(held, is_being_read, agent_name.clone(), &part, delegators);
