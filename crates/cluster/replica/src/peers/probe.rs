@@ -22,6 +22,7 @@ use crate::health::service;
 use crate::health::unfit::StateFault;
 use crate::membership::members;
 use crate::peers::connections::{At, Purpose, cause};
+use crate::peers::data_keys::stop_on_conflict;
 use crate::peers::look::{Contact, ElectionBlocks};
 use crate::peers::verdict;
 use crate::peers::verdict::Verdict;
@@ -130,6 +131,7 @@ pub(crate) async fn run(core: Arc<Core>) {
         let indexes = newest(&core);
         let looks = others.iter().map(|(node, address)| look(&core, *node, address, &indexes));
         let replies: Vec<(u64, ProbeReply)> = join_all(looks).await.into_iter().flatten().collect();
+        stop_on_conflict(&core, &replies);
         core.look.measure_majority(&voters);
         core.compare_clocks(&voters);
         let yields = yields_to_older_build(&core, &voters);

@@ -5,10 +5,12 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use cluster_keys::join_token;
+use cluster_keys::seal::DataKey;
 use cluster_log::{Log as _, Status};
 use proto::peer::join_reply::Reply;
 use proto::peer::{JoinRequest, ProbeRequest};
 use replica::{Begin, JoinPlan, Replica, StartError};
+use tokio::net::TcpListener;
 use tonic::Code;
 use types::LogTime;
 
@@ -116,4 +118,19 @@ async fn a_start_that_is_refused_lets_the_data_go() {
     config.begin = joining;
     let replica = Replica::start(config, None).await.expect("the data is free");
     replica.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_has_started_with_a_conflicting_data_key_stops() {
+    let mut cluster = Cluster::of(2).await;
+    cluster.stop(2).await;
+    let key = DataKey::parse(&format!("{}\n{}", cluster.key.to_hex(), "7".repeat(64))).unwrap();
+    let listener = TcpListener::bind(&cluster.places[&2].peer).await.unwrap();
+    cluster.again_with(2, Some(listener), |config| config.data_key = key).await;
+    let why = tokio::time::timeout(LONG, cluster.running[&2].failed()).await.unwrap();
+    assert!(why.contains("different lines in data.key"), "{why}");
+    assert!(cluster.running[&1].status().healthy);
+    for node in [2, 1] {
+        cluster.stop(node).await;
+    }
 }
