@@ -207,6 +207,22 @@ impl Target {
         self.lock().written_over.clone()
     }
 
+    /// Sets a field of a record, as somebody outside the gate would.
+    pub fn edit(&self, id: &str, field: &str, value: &str) {
+        let mut state = self.lock();
+        let record = state.records.entry(id.to_owned()).or_default();
+        record.version += 1;
+        record.fields.insert(field.to_owned(), value.into());
+    }
+
+    /// The text in a field of a record, which is empty if there is none.
+    #[must_use]
+    pub fn field(&self, id: &str, field: &str) -> String {
+        let state = self.lock();
+        let value = state.records.get(id).and_then(|record| record.fields.get(field));
+        value.and_then(Value::as_str).unwrap_or_default().to_owned()
+    }
+
     /// Records an effect without a call.
     pub fn was_done(&self, effect: Effect) {
         _ = self.happens(effect, RequestKind::Call { key: None });
