@@ -33,6 +33,7 @@ use crate::clock::{Clocks, Drift};
 use crate::moves::Moves;
 use crate::one_way::Firewalls;
 use crate::outage::Outage;
+use crate::shop::{Shop, ShopCounts};
 
 /// The ids of the nodes.
 pub(crate) const NODES: RangeInclusive<u64> = 1..=3;
@@ -85,6 +86,7 @@ pub(crate) struct Cluster {
     pub(crate) firewalls: Option<Firewalls>,
     pub(crate) backup: Option<Backup>,
     pub(crate) archive: Option<Archive>,
+    pub(crate) shop: Option<Shop>,
 }
 
 /// All API keys.
@@ -160,6 +162,7 @@ pub(crate) struct Counts {
     /// Requests to the bucket that failed, and states that were built from it.
     pub(crate) bucket_faults: u64,
     pub(crate) restores: u64,
+    pub(crate) shop: ShopCounts,
     /// Terms with at least one answer.
     pub(crate) terms: BTreeSet<u64>,
 }
@@ -187,7 +190,7 @@ impl fmt::Display for Counts {
         write!(f, "{claimed} claimed, {joined} joined, {revised} revised, ")?;
         write!(f, "{} upgrades, {} rotations, ", self.upgrades, self.rotations)?;
         write!(f, "{} bucket-faults, {} restores, ", self.bucket_faults, self.restores)?;
-        write!(f, "{} terms", terms.len())
+        write!(f, "{}, {} terms", self.shop, terms.len())
     }
 }
 
@@ -276,6 +279,7 @@ impl Cluster {
             firewalls: None,
             backup: None,
             archive: None,
+            shop: None,
         }
     }
 

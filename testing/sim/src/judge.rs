@@ -3,6 +3,7 @@
 //! Invariant: nothing is checked before all nodes that can run do, have equal states, and no claim
 //! is open.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -19,6 +20,7 @@ use serde_json::{Value, json};
 use crate::cluster::{Cluster, Keys, TARGET};
 use crate::http::{self, AGAIN, SimResponse};
 use crate::notes::EXPIRE_AFTER_MS;
+use crate::shop;
 use crate::workload::{checkpoint, now};
 
 /// Longer than any run.
@@ -32,6 +34,7 @@ const AFTERWARDS: Duration = faulty_target::HANGS.saturating_add(Duration::from_
 pub(crate) fn ordinary_gates(cluster: &Cluster) -> String {
     let mut gates = gates(WINDOW_SECONDS);
     gates.extend(cluster.has_budgets.then(refund_gate));
+    gates.extend(cluster.shop.is_some().then_some(shop::POLICY));
     gates
 }
 
@@ -101,7 +104,7 @@ pub(crate) async fn judge(cluster: &Cluster) {
         cluster.count(|counts| counts.freezes = stood);
         let decided = budgets::check(&entries, &BUDGETS, &history.refunds())?;
         cluster.count(|counts| counts.budgets = decided);
-        Ok(())
+        cluster.shop.as_ref().map_or(Ok(()), |shop| shop.check(cluster, &entries))
     });
     cluster.judged(checked);
 }
@@ -169,7 +172,11 @@ async fn look(cluster: &Cluster, admin: &str, kinds: &Kinds) -> Option<(bool, Se
         shown.push(NodeAuditLog { node, root: own.1, leaves: leaves(&last) });
     }
     is_one &= shown.iter().all(|one| one.leaves.len() == shown[0].leaves.len());
-    let lives = entries::lives(&last, kinds);
+    let others = if cluster.shop.is_some() { shop::intents(&last) } else { BTreeSet::new() };
+    for intents in &mut listed {
+        intents.retain(|intent| !others.contains(&intent.id));
+    }
+    let lives = entries::lives(&last, &Kinds { of: kinds.of.clone(), others });
     let is_under_way = lives.as_ref().is_ok_and(|lives| lives.iter().any(Lifecycle::is_under_way));
     // Safe retries of what is in doubt never stop.
     let is_settled = is_one && !is_under_way && cluster.target.effects().len() == done.len();

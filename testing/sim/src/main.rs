@@ -27,6 +27,7 @@ mod notes;
 mod one_way;
 mod outage;
 mod refunds;
+mod shop;
 mod shorten;
 mod storage;
 mod trace;
@@ -140,18 +141,23 @@ fn run_ordinary(sim: &mut turmoil::Sim<'_>, plan: &mut StdRng, args: &Args, most
     let mut cluster = Cluster::new(plan, drift, is_to_be_damaged, has_budgets, moves);
     cluster.backup = backup::Backup::for_seed(args.seed);
     cluster.firewalls = one_way::Firewalls::for_seed(args.seed);
+    let faults_end = Duration::from_secs(args.minutes * 60);
+    cluster.shop = shop::Shop::for_seed(args.seed, faults_end);
     let cluster = Rc::new(cluster);
     node::start_all(sim, &cluster, Operator::of(args.seed));
     workload::start(sim, &cluster, args.seed);
     let schedule = Schedule {
-        period: Duration::from_secs(5)..Duration::from_secs(args.minutes * 60),
+        period: Duration::from_secs(5)..faults_end,
         interval_ms: 300..5_000,
         length_ms: 50..6_000,
     };
     let outcome = faults::drive(sim, &cluster, plan, &schedule, most);
     cluster.count(|counts| counts.installs = NODES.map(cluster::installs).sum());
     let counts = cluster.counts();
-    let coverage = counts.must_prove_something(has_budgets, guarded::are_in_run(args.seed));
+    let mut coverage = counts.must_prove_something(has_budgets, guarded::are_in_run(args.seed));
+    if cluster.shop.is_some() {
+        coverage = coverage.and(counts.shop.must_prove_something());
+    }
     Report { outcome, counts: counts.to_string(), coverage }
 }
 

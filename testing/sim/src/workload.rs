@@ -16,7 +16,7 @@ pub(crate) use crate::cluster::now;
 use crate::cluster::{Cluster, NODES, TARGET, TARGET_PORT};
 use crate::encryption::{self, Operator};
 use crate::http::{self, AGAIN, SimResponse};
-use crate::{changes, freezing, guarded, jobs, judge, mistakes, notes, one_way, refunds};
+use crate::{changes, freezing, guarded, jobs, judge, mistakes, notes, one_way, refunds, shop};
 
 /// The host of all clients.
 pub(crate) const CLIENTS: &str = "clients";
@@ -37,6 +37,9 @@ const READ_EVERY: Duration = Duration::from_millis(50);
 /// a part of the run.
 pub(crate) fn start(sim: &mut turmoil::Sim<'_>, cluster: &Rc<Cluster>, seed: u64) {
     start_target(sim, cluster);
+    if let Some(shop) = &cluster.shop {
+        shop.start(sim);
+    }
     sim.client(CLIENTS, run_clients(cluster.clone(), seed));
 }
 
@@ -59,6 +62,11 @@ async fn run_clients(cluster: Rc<Cluster>, seed: u64) -> turmoil::Result {
     }
     let keys = judge::prepare(&cluster, &judge::ordinary_gates(&cluster)).await;
     let mut asking = Vec::new();
+    if cluster.shop.is_some() {
+        shop::prepare(&cluster).await;
+        let (cluster, keys) = (cluster.clone(), keys.clone());
+        asking.push(tokio::task::spawn_local(async move { shop::run(&cluster, &keys).await }));
+    }
     let mut numbers = cluster.numbers();
     let rest = READ_EVERY * numbers.random_range(1..=4);
     for number in 0..numbers.random_range(2..=CALLERS) {
