@@ -90,7 +90,7 @@ impl Node {
         let mut machine = Machine::new(configuration, data_key.clone(), log.add_node(id));
         machine.start(&self.home).await;
         machine.log.lead();
-        Peer(machine)
+        Peer { _machine: machine }
     }
 
     /// Ends it at once, as SIGKILL would.
@@ -162,13 +162,8 @@ impl Deref for Node {
 }
 
 /// Another node of the cluster. It runs until it is dropped.
-pub struct Peer(Machine);
-
-impl Peer {
-    /// Its handle on the log.
-    pub fn memory_log(&self) -> &Arc<MemoryLog> {
-        &self.0.log
-    }
+pub struct Peer {
+    _machine: Machine,
 }
 
 impl Machine {

@@ -79,7 +79,7 @@ impl Metrics {
         };
         let request = http::Request::get("/metrics").body(String::new()).unwrap();
         let answer = self
-            .exporter
+            .0
             .router(samplers)
             .oneshot(request)
             .await

@@ -2,3 +2,4 @@
 #![cfg(test)]
 
 mod effects;
+mod leaders;
