@@ -58,19 +58,9 @@ impl Node {
         let mut machine = Machine::new(configuration, DataKey::draw(), MemoryLog::running());
         machine.start(home).await;
         let admin_key = ApiKey::draw();
-        machine
-            .gate()
-            .bootstrap(&machine.log.status().cluster_id, &admin_key)
-            .await
-            .unwrap();
+        machine.gate().bootstrap(&machine.log.status().cluster_id, &admin_key).await.unwrap();
         let api = Api::set_up(&machine.url(), admin_key.reveal()).await;
-        Self {
-            home: home.to_owned(),
-            api,
-            machine,
-            lines,
-            _clock: clock,
-        }
+        Self { home: home.to_owned(), api, machine, lines, _clock: clock }
     }
 
     /// Its handle on the log, which can lose replies and move time.
@@ -80,12 +70,7 @@ impl Node {
 
     /// Starts another node of the cluster, and makes it the leader. This node keeps serving.
     pub async fn hand_over(&self) -> Peer {
-        let Machine {
-            configuration,
-            data_key,
-            log,
-            ..
-        } = &self.machine;
+        let Machine { configuration, data_key, log, .. } = &self.machine;
         let id = NodeId(log.status().members.len() as u64 + 1);
         let mut machine = Machine::new(configuration, data_key.clone(), log.add_node(id));
         machine.start(&self.home).await;
@@ -146,10 +131,7 @@ impl Node {
     pub async fn metric(&self, series: &str) -> f64 {
         let (text, start) = (self.metrics().await, format!("{series} "));
         let found = text.lines().find_map(|line| line.strip_prefix(&start));
-        found
-            .unwrap_or_else(|| panic!("no {series} in\n{text}"))
-            .parse()
-            .expect("a number")
+        found.unwrap_or_else(|| panic!("no {series} in\n{text}")).parse().expect("a number")
     }
 }
 
@@ -169,23 +151,12 @@ pub struct Peer {
 impl Machine {
     fn new(configuration: &str, data_key: DataKey, log: Arc<MemoryLog>) -> Self {
         let (configuration, metrics) = (configuration.to_owned(), Metrics::record());
-        Self {
-            configuration,
-            data_key,
-            port: base_port(),
-            log,
-            metrics,
-            running: None,
-        }
+        Self { configuration, data_key, port: base_port(), log, metrics, running: None }
     }
 
     async fn start(&mut self, home: &Path) {
-        let (settings, egress) = settings::read(
-            &self.configuration,
-            home,
-            self.log.status().node,
-            &self.data_key,
-        );
+        let (settings, egress) =
+            settings::read(&self.configuration, home, self.log.status().node, &self.data_key);
         let mut node = node::Node::start(self.log.clone(), settings, egress);
         let listener = TcpListener::bind(("127.0.0.1", self.port)).await.unwrap();
         let routes = node.open(node::Inbound::default());

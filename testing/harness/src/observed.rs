@@ -23,13 +23,8 @@ impl Lines {
     pub(crate) fn capture() -> Self {
         let buffer = Buffer::default();
         let writer = buffer.clone();
-        let format = tracing_subscriber::fmt()
-            .with_ansi(false)
-            .with_writer(move || writer.clone());
-        Self {
-            buffer,
-            _subscriber: tracing::subscriber::set_default(format.finish()),
-        }
+        let format = tracing_subscriber::fmt().with_ansi(false).with_writer(move || writer.clone());
+        Self { buffer, _subscriber: tracing::subscriber::set_default(format.finish()) }
     }
 
     pub(crate) fn text(&self) -> String {
@@ -38,10 +33,7 @@ impl Lines {
 }
 
 impl Drop for Lines {
-    #[allow(
-        clippy::print_stderr,
-        reason = "the test harness shows it with the failure"
-    )]
+    #[allow(clippy::print_stderr, reason = "the test harness shows it with the failure")]
     fn drop(&mut self) {
         if std::thread::panicking() {
             eprintln!("the node's log:\n{}", self.text());
@@ -73,26 +65,10 @@ impl Metrics {
     pub(crate) async fn scrape(&self, gate: &Arc<Gate>) -> String {
         gate.sample();
         let sinks = gate.clone();
-        let samplers = Samplers {
-            kept: Vec::new(),
-            passing: vec![Box::new(move || sinks.sample_sinks())],
-        };
+        let samplers =
+            Samplers { kept: Vec::new(), passing: vec![Box::new(move || sinks.sample_sinks())] };
         let request = http::Request::get("/metrics").body(String::new()).unwrap();
-        let answer = self
-            .0
-            .router(samplers)
-            .oneshot(request)
-            .await
-            .unwrap();
-        String::from_utf8(
-            answer
-                .into_body()
-                .collect()
-                .await
-                .unwrap()
-                .to_bytes()
-                .into(),
-        )
-        .unwrap()
+        let answer = self.0.router(samplers).oneshot(request).await.unwrap();
+        String::from_utf8(answer.into_body().collect().await.unwrap().to_bytes().into()).unwrap()
     }
 }

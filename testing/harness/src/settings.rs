@@ -22,20 +22,11 @@ struct Sections {
 }
 
 pub(crate) fn read(yaml: &str, home: &Path, id: NodeId, data_key: &DataKey) -> (Settings, Egress) {
-    let sections = serde_yaml::from_str::<Option<Sections>>(yaml)
-        .unwrap()
-        .unwrap_or_default();
-    let Sections {
-        outbound,
-        secrets,
-        sinks,
-        executor_drain_seconds,
-    } = sections;
+    let sections = serde_yaml::from_str::<Option<Sections>>(yaml).unwrap().unwrap_or_default();
+    let Sections { outbound, secrets, sinks, executor_drain_seconds } = sections;
     let mut roots = Roots::none();
     if let Some(file) = &outbound.ca_file {
-        roots
-            .add_pem(&std::fs::read(home.join(file)).unwrap())
-            .unwrap();
+        roots.add_pem(&std::fs::read(home.join(file)).unwrap()).unwrap();
     }
     let drain = executor_drain_seconds.map(Duration::from_secs);
     let settings = Settings {
@@ -49,8 +40,5 @@ pub(crate) fn read(yaml: &str, home: &Path, id: NodeId, data_key: &DataKey) -> (
         archive: None,
         backup: None,
     };
-    (
-        settings,
-        Egress::new(&outbound, &secrets, &sinks, roots, home).unwrap(),
-    )
+    (settings, Egress::new(&outbound, &secrets, &sinks, roots, home).unwrap())
 }
