@@ -112,6 +112,12 @@ test("an update shows its new values, and is undone apart from a row that is lef
     await reads(page.getByRole("table", { name: "Totals" }), "1 intent 1 undone 19");
 });
 
+test("the queue shows a lower bound of cleared fields as such", async (t) => {
+    const { gate, submit } = await shop(t, "statements: [update]\neffects: public.effects");
+    await submit({ sql: "UPDATE tickets SET email = NULL, subject = DEFAULT WHERE id > 1" });
+    await reads(await openPage(t, gate), "At least 9 fields cleared");
+});
+
 test("an update shows old and new values before Approve on its page, in dialogs and in its link", async (t) => {
     const { gate, sql, submit } = await shop(t, "statements: [update]\neffects: public.effects");
     const rename = (id) =>

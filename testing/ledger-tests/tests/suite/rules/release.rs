@@ -258,6 +258,20 @@ fn a_hard_budget_under_an_unknown_when_is_checked_again() {
 }
 
 #[test]
+fn a_vote_on_an_intent_that_is_blocked_and_unchecked_begins_no_new_round() {
+    let budget = "{budgets: [{name: b, sum: record.amount, max: 50, within: 1h, over: block}]}";
+    let policy = with_when("payload.absent", budget)
+        + "\n  - {name: total, resource: pay, policies: [block_when: lookup.order.total < 50]}";
+    let mut scene = Scene::checked(&policy, &json!({ "total": 100 }));
+    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::Announcements.level()));
+    let intent = scene.payment();
+    scene.set_order(&json!({ "total": 10 }));
+    assert_eq!(scene.approve(intent), "policy changed");
+    assert!(scene.content(intent).decision.retries_lookups());
+    assert_eq!(scene.approve(intent), "refused: PolicyBlocks");
+}
+
+#[test]
 fn a_lower_limit_applies_after_the_booking_has_left_its_window() {
     let budget = "{budgets: [{name: b, sum: record.amount, max: lookup.order.total, within: 1h}]}";
     for (total, phase) in [(60, "claimed"), (59, "held")] {

@@ -132,6 +132,30 @@ async fn a_stale_read_after_a_refused_etag_loses_no_update() {
 }
 
 #[tokio::test]
+async fn a_write_stays_conditional_if_a_rate_limit_follows_its_refused_etag() {
+    let (all, mut scene) = (new_phones(2), Scene::of(2).await);
+    (scene.crm.state().shows_records, scene.target.writes_in_parallel) = (true, true);
+    (1..=2).for_each(|write| scene.fails(write, Fault::Delayed));
+    scene.fails(3, Fault::Refused(429));
+    let crm = scene.crm.clone();
+    tokio::spawn(async move {
+        // The first write goes alone. The second may overlap, and is answered with 412.
+        crm.holds_an_answer().await;
+        crm.state().etag_suffix = "-gzip";
+        crm.release();
+        // From then on, reads are stale and have no `ETag`.
+        crm.holds_an_answer().await;
+        let record = json!(crm.state().records["c2"]);
+        crm.state().cached = Some((String::new(), record));
+        crm.change("c2", "phone", json!("other"));
+        crm.release();
+    });
+    let (_, why, _) = told(scene.call(1, &all, &scene.looked(&all)).await);
+    assert_eq!(scene.phones(), ["new-1", "other"], "{why}");
+    assert!(scene.crm.state().writes > 3, "nothing was sent after the rate limit: {why}");
+}
+
+#[tokio::test]
 async fn a_target_that_refuses_its_own_etags_is_written_only_if_they_are_ignored() {
     for (ignores_etags, phone) in [(true, "new-1"), (false, "555-1")] {
         let (all, mut scene) = (new_phones(1), Scene::of(1).await);
