@@ -4,15 +4,10 @@
 use client::{Decision, Request};
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use test_support::effects::interfaces::destination;
+use test_support::effects::halfway::{BLOCK, apply, freeze_halfway, let_it_pause, payload};
 
 use crate::support::crm::{Crm, Fault};
 use crate::support::node::{LOOPBACK, Node, eventually, refusal};
-
-const RULES: &str = "budgets: [{name: hourly, max: 9, within: 1h}], \
-                     idempotency_key: {window_seconds: 3600, key: records}";
-const BLOCK: &str = "block_when: record.set.score == 0";
-const IDS: [&str; 5] = ["a", "b", "c", "d", "e"];
 
 struct Scene {
     node: Node,
@@ -23,25 +18,16 @@ struct Scene {
 }
 
 impl Scene {
-    /// The freeze comes while the second record is in flight, with this fault.
     async fn frozen(rule: &str, fault: Fault) -> Self {
         let home = TempDir::new().unwrap();
         let node = Node::start(home.path(), LOOPBACK).await;
-        let crm = Crm::start(&IDS.map(|id| json!({ "id": id, "score": 70 }))).await;
-        crm.state().faults.insert(2, fault);
-        node.admin.send(destination(&crm)).await.unwrap();
-        apply(&node, rule).await;
-        let intent = node.submit("crm.contacts", payload()).await;
-        crm.holds_an_answer().await;
-        let freeze = json!({ "scope": "resource", "match": "crm.*", "reason": "wrong scores" });
-        let freeze = node.admin.put(&["v1", "freezes"], &freeze).await.unwrap().body;
-        Self { node, crm, intent, freeze: freeze["id"].as_str().unwrap().into(), _home: home }
+        let (crm, intent, freeze) = freeze_halfway(&node, rule, fault).await;
+        Self { node, crm, intent, freeze, _home: home }
     }
 
     async fn paused(rule: &str) -> Self {
         let scene = Self::frozen(rule, Fault::Delayed).await;
-        scene.crm.release();
-        assert_eq!(scene.node.in_phase(&scene.intent, "in_doubt").await["paused_halfway"], true);
+        let_it_pause(&scene.node, &scene.crm, &scene.intent).await;
         scene
     }
 
@@ -94,35 +80,6 @@ impl Scene {
         eventually("it is restored", || async { (self.scores() == expected).then_some(()) }).await;
         self.node.stop();
         assert_eq!(self.crm.state().writes, 4);
-    }
-}
-
-fn payload() -> Value {
-    json!({ "records": IDS.map(|id| json!({ "id": id, "set": { "score": 0 } })) })
-}
-
-fn policies(rule: &str) -> Value {
-    let gates = format!("gates: [{{name: crm, resource: crm.*, policies: [{RULES}, {rule}]}}]");
-    json!({ "policies": { "gates": gates } })
-}
-
-async fn apply(node: &Node, rule: &str) {
-    node.admin.put(&["v1", "policies"], &policies(rule)).await.unwrap();
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_dry_run_counts_a_paused_write_that_a_new_rule_would_stop() {
-    let scene = Scene::paused("").await;
-    for (rule, stopped) in [(BLOCK, 1), ("require_approval: always", 0)] {
-        let trial = Request::post(&["v1", "policies", "backtest"], &policies(rule));
-        let mut events = scene.node.admin.events(trial);
-        let waiting = loop {
-            let event = events.next().await.unwrap().data;
-            if let Some(waiting) = event.get("waiting") {
-                break waiting.clone();
-            }
-        };
-        assert_eq!([&waiting["judged"], &waiting["stopped"]], [1, stopped], "{rule}");
     }
 }
 

@@ -64,3 +64,9 @@ pub fn channel(port: u16, to: &str, resource: &str) -> String {
          to: [{to}]\nevents: [held]\nresources: [{resource}]\n"
     )
 }
+
+/// The recipients of the mails that name an intent.
+pub fn recipients(mails: &Mails, id: &str) -> Vec<String> {
+    let all = mails.lock().unwrap();
+    all.iter().filter(|(_, mail)| mail.contains(id)).map(|(to, _)| to.clone()).collect()
+}

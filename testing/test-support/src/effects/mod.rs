@@ -1,10 +1,12 @@
 //! What the tests of effects in memory share with those of processes.
 
+pub mod approvers;
 pub mod calls;
 pub mod channels;
 pub mod databases;
 pub mod early_claims;
 pub mod email;
+pub mod halfway;
 pub mod images;
 pub mod interfaces;
 pub mod mails;

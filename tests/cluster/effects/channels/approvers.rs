@@ -2,28 +2,13 @@
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use test_support::effects::approvers::People;
 use test_support::effects::channels::{delivery, node_with};
-use test_support::effects::email::{self, Mails};
+use test_support::effects::email::{self, recipients};
 use test_support::effects::slack_api::{CHANNEL, SIGNING, Slack, TOKEN};
 
-use crate::support::node::{Node, eventually};
+use crate::support::node::Node;
 
-const POLICY: &str = "gates:
-- name: invoices
-  resource: [invoice, salary]
-  policies:
-  - require_approval: always
-  - require_approvals:
-      from: {by: payload.centre, table: {A: ann, B: bob@example.com, C: cy}}
-      fallback: controllers
-- {name: salaries, resource: salary, visible_to: [hr, controllers], policies: [block_if_pii]}
-- name: files
-  resource: files
-  policies:
-  - require_approval_when: {if: 'true', owner_may_confirm: true}
-";
-
-/// Ann and Bob have addresses, and Cy has none. Ann owns the agent whose key is `bot`.
 struct Scene {
     node: Node,
     ann_id: String,
@@ -35,20 +20,7 @@ impl Scene {
     async fn start(home: &TempDir) -> Self {
         let node =
             node_with(Node::start, home.path(), &[("token", TOKEN), ("signing", SIGNING)]).await;
-        let register = async |name: &str, role: &str, owner: Option<&str>| {
-            let body = json!({ "name": name, "role": role, "owner": owner });
-            let made = node.admin.post(&["v1", "agents", "register"], &body).await.unwrap();
-            ["agentId", "apiKey"].map(|name| made.text(name).unwrap().to_owned())
-        };
-        let [ann_id, ann_key] = register("ann", "reviewer", Some("ann@example.com")).await;
-        register("bob@example.com", "reviewer", None).await;
-        let [cy, _] = register("cy", "reviewer", None).await;
-        let [_, bot] = register("bot", "agent", Some("ann@example.com")).await;
-        for (group, members) in [("controllers", vec![&cy]), ("hr", vec![&ann_id, &cy])] {
-            node.admin.put(&["v1", "groups", group], &json!({ "members": members })).await.unwrap();
-        }
-        let policies = json!({ "policies": { "gates": POLICY } });
-        node.admin.put(&["v1", "policies"], &policies).await.unwrap();
+        let People { ann_id, ann_key, bot } = People::register(&node).await;
         Self { node, ann_id, ann_key, bot }
     }
 
@@ -68,12 +40,6 @@ impl Scene {
             self.printed(&self.bot, &["intent", "submit", "--resource", "files", "--json"]);
         serde_json::from_str::<Value>(&answer).unwrap()["intent_id"].as_str().unwrap().into()
     }
-}
-
-/// The recipients of the mails that name an intent.
-fn recipients(mails: &Mails, id: &str) -> Vec<String> {
-    let all = mails.lock().unwrap();
-    all.iter().filter(|(_, mail)| mail.contains(id)).map(|(to, _)| to.clone()).collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -101,24 +67,6 @@ async fn each_approver_is_mailed_only_their_own_intents() {
     assert!(!listed.to_string().contains(&fallback), "{listed}");
     let channel = node.admin.get(&["v1", "channels", "own"]).await.unwrap().body;
     assert!(channel.to_string().contains(r#""to":["approvers"]"#), "{channel}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn the_approver_of_a_restricted_intent_is_mailed_without_its_content() {
-    let home = TempDir::new().unwrap();
-    let (scene, (port, mails)) = (Scene::start(&home).await, email::server().await);
-    for (name, to) in [("own", "approvers"), ("all", "all@example.com")] {
-        let channel = email::channel(port, to, "salary") + "show_values: true\n";
-        scene.node.put("channels", name, &channel).await;
-    }
-    let id = scene.node.submit("salary", json!({ "centre": "A" })).await;
-    eventually("both are mailed", || async { (mails.lock().unwrap().len() == 2).then_some(()) })
-        .await;
-    assert!(recipients(&mails, &id).contains(&"<ann@example.com>".into()));
-    for (_, mail) in mails.lock().unwrap().iter() {
-        let is_silent = !mail.contains("centre") && !mail.contains("of ann");
-        assert!(mail.contains("Its content is restricted") && is_silent, "{mail}");
-    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -9,6 +9,7 @@ mod channels;
 mod dependencies;
 mod early_claims;
 mod faults;
+mod halfway;
 mod mail_tokens;
 mod notices;
 mod proxied;

@@ -1,5 +1,6 @@
 //! Channels for people, each against a stand-in that behaves as its service is documented to.
 
+mod approvers;
 mod email;
 mod json;
 mod slack;
