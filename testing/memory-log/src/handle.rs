@@ -1,11 +1,11 @@
 //! One node's handle on the log, and what it shares with the other nodes.
 //!
-//! Invariant: `Cluster::writing` is locked before the state, and every other lock after it. Only
-//! `writing` is held while listeners are told of an entry, so they may read the state.
+//! Invariant: `Cluster::writing` is locked before the state. The state is not locked while
+//! listeners are told of an entry, so they may read it.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicIsize, AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, Weak};
 
 use cluster_log::Progress;
 use ledger::forms::Effect;
@@ -57,6 +57,9 @@ pub struct MemoryLog {
     pub(crate) stale: Mutex<Option<Arc<State>>>,
     /// Pending commands, while applying is paused.
     pub(crate) pending: Mutex<Option<VecDeque<Pending>>>,
+    /// The commands that will share the next entry of a running log.
+    pub(crate) next_entry: Mutex<Vec<Pending>>,
+    pub(crate) this: Weak<Self>,
 }
 
 /// What the nodes share besides the state.
@@ -69,7 +72,7 @@ pub(crate) struct Cluster {
     pub(crate) effects: broadcast::Sender<Arc<Vec<Effect>>>,
     pub(crate) edit_status: Mutex<Option<Arc<EditStatus>>>,
     pub(crate) answer_change: Mutex<Option<Arc<AnswerChange>>>,
-    stopwatch: Option<Stopwatch>,
+    pub(crate) stopwatch: Option<Stopwatch>,
 }
 
 impl MemoryLog {
@@ -113,7 +116,7 @@ impl MemoryLog {
         let earlier = cluster.members.lock().insert(node, stopped.clone());
         let is_free = earlier.is_none_or(|stopped| stopped.load(Ordering::SeqCst));
         assert!(is_free, "node {node} is already running");
-        Arc::new(Self {
+        Arc::new_cyclic(|this| Self {
             state,
             entries: Mutex::default(),
             confirmations: AtomicU64::new(0),
@@ -133,6 +136,8 @@ impl MemoryLog {
             good_reads: AtomicIsize::new(isize::MAX),
             stale: Mutex::default(),
             pending: Mutex::default(),
+            next_entry: Mutex::default(),
+            this: this.clone(),
         })
     }
 

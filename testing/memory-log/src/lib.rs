@@ -1,4 +1,4 @@
-//! A [`Log`](cluster_log::Log) in memory, which applies each command as it is proposed.
+//! A [`Log`](cluster_log::Log) in memory.
 //!
 //! A [`MemoryLog`] is one node's handle on rows that all nodes of its cluster share. There are no
 //! elections and no majorities: the test says who leads, and a request fails at once while the

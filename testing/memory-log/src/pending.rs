@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use cluster_log::{Committed, ProposeError, Reach};
 use ledger::forms::{BatchHeader, Command, decode_batch, encode_batch, encode_command};
 use tokio::sync::oneshot;
+use types::limits::BATCH_COMMANDS_MAX;
 use types::{LogTime, NodeId};
 
 use crate::handle::MemoryLog;
@@ -46,26 +47,33 @@ impl MemoryLog {
     /// Applies one of the pending commands, out of order.
     pub fn let_one_go(&self, at: usize) {
         let found = self.pending.lock().as_mut().and_then(|all| all.remove(at));
-        self.answer(found.expect("a command waits"));
+        self.commit(vec![found.expect("a command waits")]);
     }
 
     /// Applies all pending commands, and resumes.
     pub fn keep_no_longer(&self) {
         let all = self.pending.lock().take();
-        all.into_iter().flatten().for_each(|pending| self.answer(pending));
+        all.into_iter().flatten().for_each(|pending| self.commit(vec![pending]));
     }
 
-    /// Applies a command now, unless applying is paused.
+    /// Applies a command, unless applying is paused. A [running](Self::running) log first lets
+    /// other tasks add to the entry, as a real leader does; any other applies it at once.
     pub(crate) fn enqueue(&self, pending: Pending) {
         if let Some(all) = &mut *self.pending.lock() {
             all.push_back(pending);
             return;
         }
-        self.answer(pending);
-    }
-
-    fn answer(&self, pending: Pending) {
-        // The caller may have disconnected.
-        _ = pending.reply.send(self.commit(&pending.command, pending.reach));
+        if self.cluster.stopwatch.is_none() {
+            return self.commit(vec![pending]);
+        }
+        self.next_entry.lock().push(pending);
+        let log = self.this.upgrade().expect("it is borrowed");
+        tokio::spawn(async move {
+            tokio::task::yield_now().await;
+            // The lock keeps the entries in the order of their commands.
+            let mut waiting = log.next_entry.lock();
+            let count = waiting.len().min(BATCH_COMMANDS_MAX);
+            log.commit(waiting.drain(..count).collect());
+        });
     }
 }

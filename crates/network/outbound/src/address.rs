@@ -51,6 +51,7 @@ const SPECIAL_V6: &[(Ipv6Net, &str)] = &[
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AddressRule {
     allowed: Vec<IpNet>,
+    is_for_webhooks: bool,
 }
 
 /// An entry of the node's configuration that is not a network.
@@ -65,12 +66,13 @@ pub struct BadNetwork {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
     "{address} is {kind}, and this node's configuration allows no network that contains it; \
-     add the network to `outbound.allow` if the target is meant to be reached"
+     add the network to `outbound.{setting}` if the target is meant to be reached"
 )]
 pub struct AddressRefused {
     /// What would have been connected to.
     pub address: IpAddr,
     kind: &'static str,
+    setting: &'static str,
 }
 
 impl AddressRule {
@@ -86,7 +88,16 @@ impl AddressRule {
                 .map(|net| net.trunc())
                 .map_err(|_| BadNetwork { text: text.into() })
         };
-        allowed.iter().map(parsed).collect::<Result<_, _>>().map(|allowed| Self { allowed })
+        Ok(Self {
+            allowed: allowed.iter().map(parsed).collect::<Result<_, _>>()?,
+            ..Self::default()
+        })
+    }
+
+    /// The same rule for the webhooks of agents, whose networks have a setting of their own.
+    #[must_use]
+    pub fn for_webhooks(self) -> Self {
+        Self { is_for_webhooks: true, ..self }
     }
 
     /// Public addresses alone.
@@ -111,7 +122,8 @@ impl AddressRule {
         for one in judged {
             let Some(kind) = special(one) else { continue };
             if !self.allowed.iter().any(|network| network.contains(&one)) {
-                return Err(AddressRefused { address, kind });
+                let setting = if self.is_for_webhooks { "webhooks_allow" } else { "allow" };
+                return Err(AddressRefused { address, kind, setting });
             }
         }
         Ok(())

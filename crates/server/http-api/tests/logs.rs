@@ -153,13 +153,10 @@ async fn check_log(captured: &Captured) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let (stop, stopped) = oneshot::channel::<()>();
-    let serving = api.node.routes(node::Inbound::default()).serve(
-        listener,
-        http_api::Entrance::plain("http"),
-        async move {
+    let serving =
+        api.node.routes().serve(listener, http_api::Entrance::plain("http"), async move {
             let _ = stopped.await;
-        },
-    );
+        });
     let serving = tokio::spawn(serving);
     let (secrets, intent) = drive(&api, address).await;
     stop.send(()).unwrap();

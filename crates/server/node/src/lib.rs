@@ -146,20 +146,21 @@ impl Node {
         senders.spawn(later().then(notifier::run(gate(), egress.channels(), draining())));
         senders.spawn(later().then(notifier::run_sinks(gate(), egress.sinks(), draining())));
         senders.spawn(later().then(witnesses::run(gate(), egress.witnesses(), draining())));
-        self.routes(inbound)
-    }
 
-    /// The routes alone.
-    pub fn routes(&self, inbound: Inbound) -> HttpServer {
         let Inbound { issuers, proxies, old_cluster } = inbound;
         let outside = http_api::Outside {
             issuers,
             proxies,
             old_cluster,
-            channels: Some(self.egress.channels()),
+            channels: Some(egress.channels()),
             doctor: Some(self.doctor.clone()),
         };
-        HttpServer::with_outside(self.gate.clone(), self.http, outside)
+        HttpServer::with_outside(gate(), self.http, outside)
+    }
+
+    /// The routes of a [passive](Self::passive) node. They connect to no other system.
+    pub fn routes(&self) -> HttpServer {
+        HttpServer::new(self.gate.clone(), self.http)
     }
 
     /// Resolves when the node begins to stop. Its listeners wait for this.

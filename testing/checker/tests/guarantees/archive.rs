@@ -95,13 +95,14 @@ impl Archiving {
             (reply, writes) = self.try_entry(entry.index, &entry.batch);
         }
         self.rows.write(&writes);
-        if let (Reply::Redacted(found), Reply::Redacted(expected)) = (&mut reply, &entry.reply) {
+        let first = &entry.replies[0];
+        if let (Reply::Redacted(found), Reply::Redacted(expected)) = (&mut reply, first) {
             // The ledger cannot know whether an archived copy is already redacted.
             found
                 .copies
                 .retain(|id| expected.copies.contains(id) || !self.archived.contains_key(id));
         }
-        assert_eq!(reply, entry.reply, "{command:?}");
+        assert_eq!(reply, *first, "{command:?}");
     }
 
     fn unknown_intents(&self, command: &Command, refusal: &Refusal) -> Vec<IntentId> {

@@ -16,7 +16,7 @@ use cluster_log::{Log as _, Reach};
 use gate::{Gate, SigningKey};
 use http_api::Exporter;
 use memory_log::{MemoryLog, State};
-use node::{Egress, Inbound, Node, Outbound, Settings, Sinks};
+use node::{Egress, Node, Outbound, Settings, Sinks};
 use outbound::{Roots, Secret};
 use serde_json::{Value, json};
 use tower::ServiceExt;
@@ -111,7 +111,7 @@ impl TestApi {
         let admin = gate::keys::ApiKey::draw();
         let made = gate.bootstrap_at(level, &"c".repeat(32), &admin).await;
         assert!(made.expect("bootstrap is answered"), "the first admin gets a key");
-        let router = exporter.within(|| node.routes(Inbound::default()).routes());
+        let router = exporter.within(|| node.routes().routes());
         Self {
             log,
             cluster,
@@ -243,8 +243,14 @@ fn egress() -> Egress {
     secret.namespaces = vec!["default".to_owned()];
     let names = ["a", "crm", "in", "sign", "slack", "token"];
     let secrets = names.map(|name| (format!("known_{name}"), secret.clone())).into();
-    Egress::new(&Outbound::default(), &secrets, &Sinks::default(), Roots::none(), Path::new("/"))
-        .expect("valid settings")
+    Egress::new(
+        &Outbound::of_loopback(),
+        &secrets,
+        &Sinks::default(),
+        Roots::none(),
+        Path::new("/"),
+    )
+    .expect("valid settings")
 }
 
 /// A request with a key; an empty key is none.

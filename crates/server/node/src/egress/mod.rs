@@ -88,7 +88,7 @@ impl Egress {
             AddressRule::new(networks).map_err(|error| format!("outbound.{key}: {error}"))
         };
         let addresses = rule("allow", &outbound.allow)?;
-        let webhook_addresses = rule("webhooks_allow", &outbound.webhooks_allow)?;
+        let webhook_addresses = rule("webhooks_allow", &outbound.webhooks_allow)?.for_webhooks();
         let mut declared = Vec::with_capacity(secrets.len());
         for (name, secret) in secrets {
             let source = secret.source(base).map_err(|why| format!("secrets.{name}{why}"))?;
@@ -369,7 +369,9 @@ mod tests {
         let checks = read("outbound: {allow: [\"10.0.0.0/8\"]}").unwrap().checks();
         let webhook = checks.check_webhook.as_ref().unwrap();
         assert!(webhook("https://a.example/hook").is_ok());
-        assert!(webhook("http://10.0.0.7/hook").unwrap_err().contains("10.0.0.7 is a private"));
+        let why = webhook("http://10.0.0.7/hook").unwrap_err();
+        assert!(why.contains("10.0.0.7 is a private"), "{why}");
+        assert!(why.contains("add the network to `outbound.webhooks_allow`"), "{why}");
         let more = "outbound: {webhooks_allow: [\"10.0.0.0/8\"]}";
         let checks = read(more).unwrap().checks();
         assert!(checks.check_webhook.as_ref().unwrap()("http://10.0.0.7/hook").is_ok());

@@ -168,7 +168,7 @@ async fn a_node_calls_its_own_machine_only_where_its_configuration_says_so() {
     target.nothing_more().await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_admins_may_reach_is_closed_to_the_webhooks_of_agents() {
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;

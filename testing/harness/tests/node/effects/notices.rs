@@ -20,7 +20,8 @@ async fn register(node: &Node, id: &str, url: &str, secret: Value) {
     node.agent.post(&["v1", "webhooks", "register"], &body).await.unwrap();
 }
 
-#[tokio::test(start_paused = true)]
+// Signatures have the time of the wall clock.
+#[tokio::test]
 async fn a_webhook_is_sent_again_under_its_id_also_by_the_next_process() {
     let home = TempDir::new().unwrap();
     let mut sink = Target::start().await;

@@ -29,7 +29,7 @@ const GATES: &str = "gates:
 /// Makes the following requests come from this address.
 pub(crate) fn call_from(api: &mut TestApi, address: &str) {
     let peer = Peer { address: address.parse().ok(), name: None };
-    let routes = api.node.routes(node::Inbound::default()).routes();
+    let routes = api.node.routes().routes();
     api.router = routes.layer(Extension(peer));
 }
 

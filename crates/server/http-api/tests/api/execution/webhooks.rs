@@ -32,7 +32,7 @@ async fn what_is_missing_or_wrong_is_named() {
     let unknown = "int_0000000000000001";
     let private = json!({"intentId": id, "url": "http://10.0.0.7/hook"});
     let refused = api.post("/v1/webhooks/register", &api.agent, private).await.is(400);
-    assert_eq!(refused.text("message"), "$.url: 10.0.0.7 is a private address");
+    assert!(refused.text("message").starts_with("$.url: 10.0.0.7 is a private address"));
     assert_eq!(refused.text("field"), "$.url");
     let cases: [(Value, u16, &str); 8] = [
         (json!({}),                                   400, "intentId and url are required"),

@@ -31,13 +31,10 @@ async fn a_long_poll_is_answered_and_the_server_closes_when_it_is_told_to() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let (stop, stopped) = oneshot::channel::<()>();
-    let serving = api.node.routes(node::Inbound::default()).serve(
-        listener,
-        http_api::Entrance::plain("http"),
-        async move {
+    let serving =
+        api.node.routes().serve(listener, http_api::Entrance::plain("http"), async move {
             let _ = stopped.await;
-        },
-    );
+        });
     let serving = tokio::spawn(serving);
     let mut stream = TcpStream::connect(address).await.unwrap();
     for _ in 0..2 {
