@@ -66,7 +66,12 @@ pub(crate) async fn run(core: Arc<Core>) {
         let Some(permit) = permit else { break };
         let Some(items) = overdue.next_batch().await else { break };
         if core.open_route() != Some(route) {
-            core.queue.put_back(items, false);
+            if route.is_here() {
+                core.queue.put_back(items, false);
+            } else {
+                // This node may have become leader while it waited, with commands of its own.
+                core.queue.put_back_untried(items);
+            }
             continue;
         }
         let items = if route.is_here() { items } else { Item::for_any_leader(items) };

@@ -41,13 +41,13 @@ async fn a_secret_is_waited_for_before_anything_is_claimed() {
     let payload =
         json!({ "lead_id": "1", "note": "${secret:phone_token} {{ secret.phone_token }}" });
     let id = node.submit("phone.calls", payload.clone()).await;
+    node.wait_for_log("secret_unavailable").await;
     eventually("it was read more than once", || async {
         let times = node.metric("gate_secrets_unavailable_total{by=\"executor\"}").await;
         (times >= 2.0).then_some(())
     })
     .await;
     assert_eq!(node.metric("gate_executions_without_secret").await, 1.0);
-    node.wait_for_log("secret_unavailable").await;
     assert_eq!(node.log().matches("secret_unavailable").count(), 1, "{}", node.log());
     let intent = node.agent.intent(&id).await.unwrap().body;
     assert_eq!((&intent["phase"], &intent["status"]), (&json!("allowed"), &json!("approved")));

@@ -8,7 +8,7 @@ use super::*;
 const CLEARS: &str = "require_approval_if_clears: {over: 0}";
 const CRM: &str = "kind: rest
 idempotency: header
-read: {method: POST, url: 'https://crm.example/search', body: '{\"ids\": {{ ids }}}'}
+read: {url: 'https://crm.example/contacts/{{ record.id }}'}
 write: {url: 'https://crm.example/contacts/{{ record.id }}'}
 ";
 
