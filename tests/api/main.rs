@@ -1,7 +1,6 @@
 //! The gate as programs and people use it: command line, HTTP, gRPC, and the files for operators.
 #![cfg(test)]
 
-mod before;
 mod bench;
 mod blocked_output;
 mod command_line;

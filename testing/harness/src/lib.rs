@@ -16,6 +16,7 @@ use cluster_keys::seal::DataKey;
 use cluster_log::Log as _;
 use gate::Gate;
 use gate::keys::ApiKey;
+use grpc_api::Http;
 use http_api::Entrance;
 use memory_log::MemoryLog;
 use test_support::api::{Api, eventually};
@@ -25,6 +26,9 @@ use tokio::task::JoinSet;
 use types::NodeId;
 
 use crate::observed::{Lines, Metrics};
+
+/// How far the gRPC port is above the HTTP port.
+const GRPC_OFFSET: u16 = 1;
 
 /// A node, and clients of its principals.
 pub struct Node {
@@ -61,6 +65,11 @@ impl Node {
         machine.gate().bootstrap(&machine.log.status().cluster_id, &admin_key).await.unwrap();
         let api = Api::set_up(&machine.url(), admin_key.reveal()).await;
         Self { home: home.to_owned(), api, machine, lines, _clock: clock }
+    }
+
+    /// The URL of its gRPC listener.
+    pub fn grpc(&self) -> String {
+        format!("http://127.0.0.1:{}", self.machine.port + GRPC_OFFSET)
     }
 
     /// Its handle on the log, which can lose replies and move time.
@@ -159,8 +168,12 @@ impl Machine {
             settings::read(&self.configuration, home, self.log.status().node, &self.data_key);
         let mut node = node::Node::start(self.log.clone(), settings, egress);
         let listener = TcpListener::bind(("127.0.0.1", self.port)).await.unwrap();
+        let grpc = TcpListener::bind(("127.0.0.1", self.port + GRPC_OFFSET)).await.unwrap();
         let routes = node.open(node::Inbound::default());
+        let behind = Http::new(routes.routes(), routes.intake(), routes.excess());
         let mut server = JoinSet::new();
+        let stopping = Box::pin(node.stopping());
+        server.spawn(grpc_api::serve(grpc, Entrance::plain("grpc"), behind, stopping));
         server.spawn(routes.serve(listener, Entrance::plain("http"), node.stopping()));
         self.running = Some(Running { node, server });
     }

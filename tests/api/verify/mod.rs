@@ -13,7 +13,7 @@ use tempfile::TempDir;
 
 use self::liar::{Exchange, Liar, Lie};
 use crate::support::cluster::Cluster;
-use crate::support::node::{Node, eventually, refusal};
+use crate::support::node::{Node, eventually};
 use crate::support::ports::base_port;
 use crate::support::{Process, fixture, log_file, qgate};
 
@@ -248,34 +248,6 @@ async fn alerts_need_scrapes_rules_and_an_alertmanager() {
         run.is("alerts", result, words);
         run.is("clocks", "not_testable", "one node");
     }
-}
-
-/// As if `qgate verify` had been killed.
-#[tokio::test]
-async fn a_temporary_namespace_expires_also_across_a_restart() {
-    let home = TempDir::new().unwrap();
-    let mut node = Node::start(home.path(), "").await;
-    let create = async |name: &str, lifetime: Value| {
-        let body = json!({ "name": name, "expires_in": lifetime });
-        node.admin.post(&["v1", "namespaces"], &body).await
-    };
-    for wrong in ["0s", "25h", "2d", "10", "soon"] {
-        assert_eq!(refusal(create("trial", json!(wrong)).await).status, 400, "{wrong}");
-    }
-    create("sales", Value::Null).await.unwrap();
-    assert!(refusal(node.admin.delete(&["v1", "namespaces", "sales"]).await).is("not_temporary"));
-    let lasting = create("lasting", json!("1h")).await.unwrap().body;
-    let inside = node.admin.with_key(lasting["admin"]["apiKey"].as_str().unwrap()).unwrap();
-    let worker = json!({ "destinations": { "crm": "kind: worker" } });
-    assert!(refusal(inside.put(&["v1", "destinations"], &worker).await).is("temporary_namespace"));
-    create("trial", json!("1s")).await.unwrap();
-    node.kill_9();
-    node.start_again().await;
-    eventually("it is removed, and the others are not", || async {
-        let all = node.admin.get(&["v1", "namespaces"]).await.unwrap().body;
-        (all["count"] == 3 && all["namespaces"][2]["name"] == "lasting").then_some(())
-    })
-    .await;
 }
 
 /// `make planted-faults` runs it for each bug, with a build that has failpoints.

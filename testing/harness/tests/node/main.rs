@@ -2,4 +2,5 @@
 #![cfg(test)]
 
 mod effects;
+mod interface;
 mod leaders;

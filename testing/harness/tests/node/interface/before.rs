@@ -1,11 +1,12 @@
-//! Rules on `before`, with a real node and real targets.
+//! Rules on `before`, with real targets.
 
+use harness::Node;
 use serde_json::{Value, json};
 use tempfile::TempDir;
-
-use crate::support::crm::{Crm, Fault};
-use crate::support::node::{LOOPBACK, Node};
-use crate::support::postgres::Postgres;
+use test_support::api::LOOPBACK;
+use test_support::crm::{Crm, Fault};
+use test_support::effects::restoring::{finished, start_selection};
+use test_support::postgres::Postgres;
 
 const POLICY: &str = "gates: [{name: invoices, resource: invoices, policies: [\
                       block_when: has(before.status) && before.status == 'posted']}]";
@@ -37,7 +38,7 @@ async fn execute(node: &Node, id: &str) {
     _ = node.agent.post(&["v1", "intents", id, "execute"], &json!({})).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_rule_sees_fields_that_are_not_set_and_ignores_what_the_agent_claims() {
     let (node, crm, _home) = start().await;
     node.in_phase(&submit(&node, &["1", "2"]).await, "blocked").await;
@@ -52,7 +53,7 @@ async fn a_rule_sees_fields_that_are_not_set_and_ignores_what_the_agent_claims()
     assert_eq!(rollback.unwrap().body["phase"], "blocked");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_rule_that_needs_the_preview_ends_the_intent_as_blocked() {
     let (node, crm, _home) = start().await;
     let records = json!([{ "id": "2", "set": { "status": "draft" } }]);
@@ -64,7 +65,7 @@ async fn a_rule_that_needs_the_preview_ends_the_intent_as_blocked() {
     assert_eq!(crm.state().writes, 0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_record_is_read_again_at_the_claim() {
     let (node, crm, _home) = start().await;
     let id = submit(&node, &["1"]).await;
@@ -76,7 +77,7 @@ async fn a_record_is_read_again_at_the_claim() {
     assert_eq!(crm.state().writes, 0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_rule_that_needs_no_preview_holds_nothing() {
     let (node, _crm, _home) = start().await;
     let records = json!([{ "id": "1", "set": { "total": 9 } }]);
@@ -84,7 +85,7 @@ async fn a_rule_that_needs_no_preview_holds_nothing() {
     assert_eq!(node.agent.submit(&intent, None).await.unwrap().answer.body["phase"], "allowed");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_change_between_the_claim_and_the_write_stops_the_write() {
     let (node, crm, _home) = start().await;
     crm.state().faults.insert(1, Fault::Overtaken("status".into(), json!("posted")));
@@ -94,7 +95,7 @@ async fn a_change_between_the_claim_and_the_write_stops_the_write() {
     assert_eq!(crm.rows()[0]["total"], 5);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_resumed_write_leaves_a_record_that_has_changed_since_the_claim() {
     let (mut node, crm, _home) = start().await;
     crm.change("2", "status", json!("draft"));
@@ -102,7 +103,7 @@ async fn a_resumed_write_leaves_a_record_that_has_changed_since_the_claim() {
     let id = submit(&node, &["1", "2"]).await;
     execute(&node, &id).await;
     crm.holds_an_answer().await;
-    node.kill_9();
+    node.kill().await;
     crm.change("2", "status", json!("posted"));
     node.start_again().await;
     node.in_phase(&id, "failed").await;
@@ -110,8 +111,7 @@ async fn a_resumed_write_leaves_a_record_that_has_changed_since_the_claim() {
     assert_eq!(totals, [9, 5]);
 }
 
-// The CRM must answer while `qgate undo` blocks the test's thread.
-#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+#[tokio::test(start_paused = true)]
 async fn an_undo_restores_the_records_that_no_rule_blocks() {
     let (node, crm, _home) = start().await;
     crm.change("2", "status", json!("draft"));
@@ -125,7 +125,8 @@ async fn an_undo_restores_the_records_that_no_rule_blocks() {
         node.in_phase(&id, "succeeded").await;
     }
     crm.change("2", "status", json!("posted"));
-    let output = node.qgate(&node.keys[0], &["undo", "--run", "r", "--yes"]);
+    let undo = start_selection(&node.reviewer, &json!({ "run": "r" })).await;
+    let output = finished(&node.reviewer, &undo).await;
     let statuses: Vec<_> = crm.rows().iter().map(|row| row["status"].clone()).collect();
     assert_eq!(statuses, ["draft", "posted"], "{output:?}");
 }

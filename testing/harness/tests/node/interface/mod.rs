@@ -1,0 +1,5 @@
+//! The gate as programs use it, over HTTP and gRPC.
+
+mod before;
+mod grpc;
+mod namespaces;
