@@ -1,37 +1,18 @@
-//! All nodes agree on what intents wait for, also after a restart and under a new leader, and a
-//! channel is told when nobody can approve.
+//! All nodes agree on what intents wait for, also after a restart and under a new leader.
 
 use std::path::Path;
 
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use test_support::effects::waiting::set_up;
 
 use crate::support::cluster::Cluster;
 use crate::support::fixture;
-use crate::support::node::{LOOPBACK, Node, eventually};
+use crate::support::node::eventually;
 use crate::support::ports::base_port;
-use crate::support::target::Target;
 
-const POLICY: &str = "
-gates:
-  - {name: notes, resource: note, policies: [require_approval: always]}
-  - {name: mails, resource: mail, policies: [require_approval_over: 100]}
-  - name: purchases
-    resource: purchase
-    policies: [require_approval: always, require_approvals: {group: finance, count: 1}]
-";
 const NOBODY: &str = "gate_intents_waiting{kind=\"nobody\"}";
-
-/// Registers a reviewer as the only member of `finance`, and returns the id of that account.
-async fn set_up(admin: &client::Client, name: &str) -> String {
-    let reviewer = json!({ "name": name, "role": "reviewer" });
-    let account = admin.post(&["v1", "agents", "register"], &reviewer).await.unwrap();
-    let id = account.text("agentId").unwrap().to_owned();
-    admin.put(&["v1", "groups", "finance"], &json!({ "members": [id] })).await.unwrap();
-    admin.put(&["v1", "policies"], &json!({ "policies": { "gates": POLICY } })).await.unwrap();
-    id
-}
 
 async fn kinds_at(cluster: &Cluster, node: u64, ids: &[String]) -> Vec<Value> {
     let (admin, mut kinds) = (cluster.client_at(node, "/admin_key"), Vec::new());
@@ -70,27 +51,4 @@ async fn followers_restarted_nodes_and_new_leaders_agree() {
         eventually("the leader counts it", || async { is_counted().await.then_some(()) }).await;
     }
     cluster.stop(&cluster.ids());
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_channel_is_told_that_nobody_can_approve_and_that_somebody_can_again() {
-    let (home, mut chat) = (TempDir::new().unwrap(), Target::start().await);
-    let node = Node::start(home.path(), LOOPBACK).await;
-    // A key that the admin makes after the submit could not approve through the admin's group.
-    let bob = set_up(&node.admin, "bob").await;
-    let ann = set_up(&node.admin, "ann").await;
-    let channel = format!("{{kind: webhook, url: '{}', events: [held]}}", chat.url("/chat"));
-    node.put("channels", "chat", &channel).await;
-    let mut next_notice = async || {
-        let call = chat.next().await;
-        let body = call.json();
-        call.answer(200, "{}").await;
-        json!([body["event"], body["waitingFor"]["kind"], body["waitingFor"]["cause"]])
-    };
-    node.submit("purchase", json!({ "amount": 5 })).await;
-    assert_eq!(next_notice().await, json!(["held", "people", null]));
-    node.admin.post(&["v1", "agents", &ann, "revoke"], &json!({})).await.unwrap();
-    assert_eq!(next_notice().await, json!(["held", "nobody", "too_few_approvers"]));
-    node.admin.put(&["v1", "groups", "finance"], &json!({ "members": [bob] })).await.unwrap();
-    assert_eq!(next_notice().await, json!(["held", "people", null]));
 }

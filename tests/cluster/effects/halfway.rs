@@ -18,15 +18,15 @@ struct Scene {
 }
 
 impl Scene {
-    async fn frozen(rule: &str, fault: Fault) -> Self {
+    async fn frozen(fault: Fault) -> Self {
         let home = TempDir::new().unwrap();
         let node = Node::start(home.path(), LOOPBACK).await;
-        let (crm, intent, freeze) = freeze_halfway(&node, rule, fault).await;
+        let (crm, intent, freeze) = freeze_halfway(&node, "", fault).await;
         Self { node, crm, intent, freeze, _home: home }
     }
 
-    async fn paused(rule: &str) -> Self {
-        let scene = Self::frozen(rule, Fault::Delayed).await;
+    async fn paused() -> Self {
+        let scene = Self::frozen(Fault::Delayed).await;
         let_it_pause(&scene.node, &scene.crm, &scene.intent).await;
         scene
     }
@@ -85,7 +85,7 @@ impl Scene {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unfreeze_promises_nothing_that_a_second_freeze_covers() {
-    let scene = Scene::paused("").await;
+    let scene = Scene::paused().await;
     let other = json!({ "records": [{ "id": "e", "set": { "score": 1 } }] });
     scene.node.submit("crm.contacts", other).await;
     let alone = scene.forecast();
@@ -97,7 +97,7 @@ async fn unfreeze_promises_nothing_that_a_second_freeze_covers() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_block_stops_a_paused_write_also_after_a_restart() {
-    let mut scene = Scene::paused("").await;
+    let mut scene = Scene::paused().await;
     let forecast = scene.forecast();
     assert!(forecast.starts_with("1 started write will resume"), "{forecast}");
     assert!(forecast.contains(&scene.intent), "{forecast}");
@@ -115,7 +115,7 @@ async fn a_new_block_stops_a_paused_write_also_after_a_restart() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_freeze_that_ends_during_one_request_still_pauses_the_write() {
-    let scene = Scene::frozen("", Fault::Delayed).await;
+    let scene = Scene::frozen(Fault::Delayed).await;
     assert!(scene.forecast().contains(&scene.intent));
     apply(&scene.node, BLOCK).await;
     scene.unfreeze();
@@ -125,7 +125,7 @@ async fn a_freeze_that_ends_during_one_request_still_pauses_the_write() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cancelled_write_sends_no_more_records_and_can_be_rolled_back() {
-    let scene = Scene::paused("").await;
+    let scene = Scene::paused().await;
     let cancel = format!("intent cancel {}", scene.intent);
     let shown = scene.qgate(&format!("intent show {}", scene.intent));
     assert!(shown.contains(&cancel), "{shown}");
@@ -141,7 +141,7 @@ async fn a_cancelled_write_sends_no_more_records_and_can_be_rolled_back() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_paused_write_that_is_resolved_as_failed_can_be_rolled_back() {
-    let scene = Scene::paused("").await;
+    let scene = Scene::paused().await;
     scene.qgate(&format!("intent resolve {} --outcome failed --reason mistaken", scene.intent));
     scene.unfreeze();
     scene.has_stopped("mistaken").await;
@@ -151,7 +151,7 @@ async fn a_paused_write_that_is_resolved_as_failed_can_be_rolled_back() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_undo_stops_a_paused_write_and_restores_its_records() {
-    let scene = Scene::paused("").await;
+    let scene = Scene::paused().await;
     let plan = scene.qgate("undo --resource crm.* --dry-run --output json");
     let plan: Value = serde_json::from_str(&plan).unwrap();
     assert_eq!((&plan["counts"], &plan["open"]), (&json!({ "pending": 2 }), &json!(1)));
@@ -166,20 +166,8 @@ async fn one_undo_stops_a_paused_write_and_restores_its_records() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_paused_write_resumes_despite_a_new_hold_and_its_own_effects() {
-    let own_effect = "block_when: before.score == 0";
-    let mut scene = Scene::paused(own_effect).await;
-    apply(&scene.node, &format!("{own_effect}, require_approval: always")).await;
-    scene.unfreeze();
-    scene.node.in_phase(&scene.intent, "succeeded").await;
-    scene.node.stop();
-    assert_eq!(scene.scores(), json!([0, 0, 0, 0, 0]));
-    assert_eq!(scene.crm.state().writes, 5);
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_new_block_leaves_a_write_with_a_lost_answer_to_people() {
-    let mut scene = Scene::frozen("", Fault::Held).await;
+    let mut scene = Scene::frozen(Fault::Held).await;
     scene.node.kill_9();
     scene.node.start_again().await;
     let intent = scene.node.in_phase(&scene.intent, "in_doubt").await;

@@ -1,19 +1,17 @@
-//! Previews that meet an outage are retried at a bounded pace, and also by the next leader.
+//! Previews that meet an outage are retried by the next leader.
 
 use std::fs;
 use std::path::Path;
-use std::time::Instant;
 
 use client::{Client, Method, Request};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use test_support::effects::databases::succeeded;
+use test_support::effects::outages::{pay, told};
 use test_support::effects::previews::{approve, diff};
 
 use crate::support::cluster::Cluster;
-use crate::support::crm::Crm;
-use crate::support::node::eventually;
 use crate::support::ports::base_port;
 use crate::support::postgres::Postgres;
 
@@ -21,7 +19,6 @@ const GATES: &str = "
 gates:
   - {name: reviewed, resource: reviewed.*, policies: [require_approval: always]}
   - {name: allowed, resource: allowed.*, policies: [require_approval_over: 10]}
-  - {name: crm, resource: crm, policies: [require_approval_if_clears: {over: 0}]}
 ";
 
 const ORDERS: &str = "
@@ -40,8 +37,7 @@ struct Scene {
 }
 
 impl Scene {
-    /// The secret `login` has no file yet.
-    fn new(nodes: u16) -> Self {
+    fn new() -> Self {
         let home = TempDir::new().unwrap();
         let [policies, secrets] = ["policies", "secrets.yaml"].map(|name| home.path().join(name));
         fs::create_dir(&policies).unwrap();
@@ -50,15 +46,10 @@ impl Scene {
         fs::write(&secrets, format!("secrets:\n  login: {login}\n")).unwrap();
         let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
         let more = ["--secrets", secrets.to_str().unwrap()];
-        let cluster =
-            Cluster::start_with(gate, home.path(), &policies, (nodes, base_port()), &more);
+        let cluster = Cluster::start_with(gate, home.path(), &policies, (3, base_port()), &more);
         let [agent, reviewer] =
             ["/agent_key", "/reviewer_keys/0"].map(|key| cluster.client(key, 0));
         Self { cluster, agent, reviewer, home }
-    }
-
-    fn store_secret(&self, value: &str) {
-        fs::write(self.home.path().join("login"), value).unwrap();
     }
 
     async fn destination(&self, name: &str, document: String) {
@@ -70,7 +61,7 @@ impl Scene {
     async fn database(&self) -> Postgres {
         let server = Postgres::start("", &[]);
         server.admin("postgres").await.batch_execute(ORDERS).await.unwrap();
-        self.store_secret("first-password");
+        fs::write(self.home.path().join("login"), "first-password").unwrap();
         let connect = format!(
             "kind: postgres\nconnect: {{host: 127.0.0.1, port: {}, database: postgres, user: gate, \
              password: '${{secret:login}}', tls: off}}",
@@ -86,19 +77,6 @@ impl Scene {
         let intent = json!({ "resource": resource, "payload": payload });
         self.agent.submit(&intent, None).await.unwrap().id
     }
-
-    /// The intent as its agent sees it, once a member of it has this text.
-    async fn told(&self, id: &str, member: &str, text: &str) -> Value {
-        eventually(&format!("{member} of {id} has {text:?}"), || async {
-            let intent = self.agent.intent(id).await.ok()?.body;
-            intent[member].to_string().contains(text).then_some(intent)
-        })
-        .await
-    }
-}
-
-fn pay(id: usize) -> Value {
-    json!({ "records": [{ "id": id.to_string(), "set": { "state": "paid" } }] })
 }
 
 async fn paid(server: &Postgres) -> i64 {
@@ -108,7 +86,7 @@ async fn paid(server: &Postgres) -> i64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_allowed_statement_runs_after_an_outage_and_a_change_of_leader() {
-    let mut scene = Scene::new(3);
+    let mut scene = Scene::new();
     let server = scene.database().await;
     server.stop();
     let statement = |table: &str, id: u32| {
@@ -120,7 +98,7 @@ async fn an_allowed_statement_runs_after_an_outage_and_a_change_of_leader() {
     let reviewed = scene.submit("reviewed.sql", statement("orders", 3)).await;
     let invalid = scene.submit("allowed.sql", statement("missing", 4)).await;
     for id in [&allowed, &reviewed, &invalid] {
-        let intent = scene.told(id, "reasons", "The gate retries").await;
+        let intent = told(&scene.agent, id, "reasons", "The gate retries").await;
         assert_eq!((&intent["phase"], &intent["runs_on_approval"]), (&json!("held"), &json!(true)));
         assert_eq!(scene.reviewer.intent(id).await.unwrap().body["you_may_approve"], true);
     }
@@ -131,7 +109,7 @@ async fn an_allowed_statement_runs_after_an_outage_and_a_change_of_leader() {
     server.start_again();
     succeeded(&scene.reviewer, &allowed).await;
     succeeded(&scene.reviewer, &record).await;
-    scene.told(&invalid, "phase", "blocked").await;
+    told(&scene.agent, &invalid, "phase", "blocked").await;
     let seen = diff(&scene.reviewer, &reviewed, 1).await;
     assert_eq!(paid(&server).await, 2);
     approve(&scene.reviewer, &reviewed, &seen).await;
@@ -139,40 +117,4 @@ async fn an_allowed_statement_runs_after_an_outage_and_a_change_of_leader() {
     assert_eq!(paid(&server).await, 3);
     let left: Vec<u64> = scene.cluster.ids().into_iter().filter(|node| *node != leader).collect();
     scene.cluster.stop(&left);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn previews_over_http_are_retried_once_a_second_however_many_wait() {
-    let mut scene = Scene::new(1);
-    let rows: Vec<Value> = (0..20).map(|id| json!({ "id": id.to_string(), "state": "" })).collect();
-    let crm = Crm::start(&rows).await;
-    crm.state().read_status = Some(401);
-    let request = format!(
-        "{{url: 'http://127.0.0.1:{}/contacts/{{{{ record.id }}}}', \
-         headers: {{Authorization: 'Bearer ${{secret:login}}'}}}}",
-        crm.port
-    );
-    let document = format!("kind: rest\nprecondition: etag\nread: {request}\nwrite: {request}\n");
-    scene.destination("crm", document).await;
-    let mut ids = Vec::new();
-    for record in 0..rows.len() {
-        let id = scene.submit("crm", pay(record)).await;
-        scene.told(&id, "reasons", "secret_").await;
-        ids.push(id);
-    }
-
-    let began = Instant::now();
-    scene.store_secret("a-revoked-token");
-    eventually("three are retried", || async { (crm.state().reads >= 3).then_some(()) }).await;
-    let reads = crm.state().reads;
-    assert!(reads as u64 <= began.elapsed().as_secs() + 1, "{reads} in {:?}", began.elapsed());
-    let first = crm.state().heads[0].rsplit('/').next().unwrap().parse::<usize>().unwrap();
-    scene.told(&ids[first], "reasons", "the target answered 401").await;
-
-    crm.state().read_status = None;
-    for id in &ids {
-        succeeded(&scene.reviewer, id).await;
-    }
-    assert_eq!(crm.state().writes, ids.len());
-    scene.cluster.stop(&[1]);
 }

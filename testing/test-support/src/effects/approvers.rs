@@ -1,8 +1,9 @@
 //! People whom a policy asks by name.
 
+use client::Client;
 use serde_json::json;
 
-use crate::api::Api;
+use crate::api::{Api, client_of};
 
 const POLICY: &str = "gates:
 - name: invoices
@@ -19,11 +20,11 @@ const POLICY: &str = "gates:
   - require_approval_when: {if: 'true', owner_may_confirm: true}
 ";
 
-/// Ann and Bob have addresses, and Cy has none. Ann owns the agent whose key is `bot`.
+/// Ann and Bob have addresses, and Cy has none. Ann owns the agent `bot`.
 pub struct People {
     pub ann_id: String,
     pub ann_key: String,
-    pub bot: String,
+    bot: Client,
 }
 
 impl People {
@@ -43,6 +44,17 @@ impl People {
         }
         let policies = json!({ "policies": { "gates": POLICY } });
         node.admin.put(&["v1", "policies"], &policies).await.unwrap();
-        Self { ann_id, ann_key, bot }
+        Self { ann_id, ann_key, bot: client_of(&node.http, Some(&bot)) }
     }
+
+    /// Submits an intent that Ann may confirm.
+    pub async fn own_files(&self) -> String {
+        let intent = json!({ "resource": "files", "payload": {} });
+        self.bot.submit(&intent, None).await.unwrap().id
+    }
+}
+
+/// Submits an invoice of a cost centre.
+pub async fn invoice(node: &Api, centre: &str) -> String {
+    node.submit("invoice", json!({ "centre": centre })).await
 }

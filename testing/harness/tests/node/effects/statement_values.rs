@@ -1,6 +1,8 @@
 //! The rules on cleared and changed values, for SQL statements against a real PostgreSQL.
 
 use harness::Node;
+use serde_json::json;
+use test_support::effects::previews::{approve, diff};
 use test_support::effects::statement_values::{FROM_FIXES, Scene, TABLES};
 
 #[tokio::test]
@@ -83,6 +85,58 @@ async fn the_rules_judge_the_values_that_the_preview_computes() {
         if expected == UNKNOWN {
             assert_eq!(intent["preview"]["counts"]["incomplete"], true, "{sql}");
         }
+    }
+    scene.node.stop().await;
+}
+
+async fn blank_addresses(scene: &Scene<Node>) -> i64 {
+    let count = "SELECT count(*) FROM contacts WHERE email IS NULL";
+    scene.database.query_one(count, &[]).await.unwrap().get(0)
+}
+
+#[tokio::test]
+async fn an_allowed_statement_is_held_if_it_would_clear_values_by_the_time_it_runs() {
+    let mut scene = Scene::new(Node::start).await;
+    let node = &scene.node;
+    let freeze = json!({ "scope": "resource", "match": "any.sql", "reason": "a release" });
+    let freeze = node.reviewer.put(&["v1", "freezes"], &freeze).await.unwrap();
+    let copy = scene.submit("any", &format!("{FROM_FIXES} WHERE id <= 2")).await;
+    let count = scene.submit("any", "UPDATE contacts SET stock = stock + 1 WHERE id = 5").await;
+    for id in [&copy, &count] {
+        node.in_phase(id, "allowed").await;
+    }
+
+    let meanwhile = "DELETE FROM fixes; UPDATE contacts SET stock = 7";
+    scene.database.batch_execute(meanwhile).await.unwrap();
+    let unfreeze = ["v1", "freezes", freeze.text("id").unwrap(), "unfreeze"];
+    node.reviewer.post(&unfreeze, &json!({})).await.unwrap();
+
+    // Other values that no rule objects to do not stop a statement.
+    let counted = scene.settled(&count).await;
+    assert_eq!((&counted["phase"], &counted["revision"]), (&json!("succeeded"), &json!(1)));
+    let held = scene.settled(&copy).await;
+    assert_eq!((&held["phase"], blank_addresses(&scene).await), (&json!("held"), 0));
+    let seen = diff(&node.reviewer, &copy, 2).await;
+    assert_eq!(seen["counts"]["cleared_fields"], 2);
+    approve(&node.reviewer, &copy, &seen).await;
+    node.in_phase(&copy, "succeeded").await;
+    assert_eq!(blank_addresses(&scene).await, 2);
+    scene.node.stop().await;
+}
+
+#[tokio::test]
+async fn a_standing_approval_does_not_cover_unknown_values() {
+    let mut scene = Scene::new(Node::start).await;
+    let update = |value| format!("UPDATE contacts SET price = {value} WHERE id = 1");
+    let sample = scene.submit("price", &update("price * 2")).await;
+    let held = scene.settled(&sample).await;
+    let digest = held["approval_digest"].as_str().unwrap();
+    let until = scene.node.memory_log().leader_ms() + 3_600_000;
+    let terms = json!({ "like": sample, "digest": digest, "max_intents": 5, "until": until });
+    scene.node.reviewer.post(&["v1", "standing-approvals"], &terms).await.unwrap();
+    for (value, phase) in [("price * 3", "succeeded"), ("DEFAULT", "held")] {
+        let intent = scene.settled(&scene.submit("price", &update(value)).await).await;
+        assert_eq!(intent["phase"], phase, "{value}");
     }
     scene.node.stop().await;
 }

@@ -4,6 +4,7 @@ mod approvers;
 mod email;
 mod json;
 mod slack;
+mod waiting;
 
 use client::Client;
 use serde_json::json;

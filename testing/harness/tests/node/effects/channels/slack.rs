@@ -5,6 +5,7 @@ use harness::Node;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use test_support::api::eventually;
+use test_support::crm::Crm;
 use test_support::effects::channels::{PAGE, delivery};
 use test_support::effects::slack::{EXAMPLE, OMAR, RITA, one_node};
 use test_support::effects::slack_api::{Interaction, buttons};
@@ -161,4 +162,43 @@ async fn errors_are_no_deliveries_and_a_flood_is_a_few_messages() {
     assert!(buttons(&message).is_empty());
     node.stop().await;
     assert_eq!(slack.state().messages.len(), 1);
+}
+
+#[tokio::test]
+async fn buttons_decide_only_what_their_message_showed() {
+    let home = TempDir::new().unwrap();
+    let (mut node, slack) = one_node(Node::start, &home).await;
+    let crm = Crm::start(&[json!({ "id": "1", "phone": "555", "city": "Oslo" })]).await;
+    let url = format!("{{url: \"http://127.0.0.1:{}/contacts/{{{{ record.id }}}}\"}}", crm.port);
+    let destination = format!("kind: rest\nread: {url}\nwrite: {url}\n");
+    node.put("destinations", "crm.contacts", &destination).await;
+    let clears = json!({ "phone": null, "city": "" });
+    let records = json!([{ "id": "1", "set": clears }, { "id": "2", "set": clears }]);
+    let id = node.submit("crm.contacts", json!({ "records": records })).await;
+    let first = slack.message(0, "2 fields would be cleared; 1 record not found").await;
+
+    let revised = json!({ "records": [{ "id": "1", "set": { "city": "Bergen" } }] });
+    let digest = node.reviewer.intent(&id).await.unwrap().body["approval_digest"].take();
+    let revision = json!({ "payload": revised, "digest": digest });
+    node.reviewer.post(&["v1", "intents", &id, "revise"], &revision).await.unwrap();
+    assert!(buttons(&slack.message(0, "Outdated: crm.contacts").await).is_empty());
+    let told = slack.decide(&node.http, RITA, &first, "Approve").await;
+    assert!(told.contains("has changed since this message"), "{told}");
+    let second = slack.message(1, &id).await;
+    assert!(!second.to_string().contains("Warning"), "{second}");
+    let told = slack.decide(&node.http, RITA, &second, "Approve").await;
+    assert_eq!(told, format!("You approved {id}."));
+    node.in_phase(&id, "succeeded").await;
+
+    // The equal of an intent that was approved meanwhile needs the page.
+    let one = node.submit("crm.notes", json!({ "id": 1 })).await;
+    let equal = node.submit("crm.notes", json!({ "id": 1 })).await;
+    let message = slack.message(3, &equal).await;
+    node.reviewer.approve(&one, &Decision::default()).await.unwrap();
+    assert!(buttons(&slack.message(2, "By the-reviewer").await).is_empty());
+    let told = slack.decide(&node.http, RITA, &message, "Approve").await;
+    assert!(told.starts_with("Nothing was decided: an equal intent"), "{told}");
+    node.agent.cancel(&equal, &Decision::default()).await.unwrap();
+    assert!(buttons(&slack.message(3, "Cancelled").await).is_empty());
+    node.stop().await;
 }

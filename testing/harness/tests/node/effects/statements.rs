@@ -1,18 +1,14 @@
 //! Inserts, deletes and SQL statements from submit to rollback, against a real PostgreSQL.
 
-use std::fs;
-use std::path::Path;
-
-use client::{Client, Decision, Method, Request};
+use client::{Client, Decision};
+use harness::Node;
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use test_support::api::{LOOPBACK, eventually};
 use test_support::effects::databases::succeeded;
 use test_support::effects::previews::{approve, diff, undone};
-
-use crate::support::cluster::Cluster;
-use crate::support::node::eventually;
-use crate::support::ports::base_port;
-use crate::support::postgres::Postgres;
+use test_support::effects::restoring::set_policy;
+use test_support::postgres::Postgres;
 
 const GATES: &str = "
 gates:
@@ -55,38 +51,36 @@ const DESTINATIONS: [(&str, &str); 3] = [
 ];
 
 struct Scene {
-    cluster: Cluster,
+    node: Node,
     database: tokio_postgres::Client,
     reviewers: [Client; 2],
     _server: Postgres,
-    _home: [TempDir; 2],
+    _home: TempDir,
 }
 
 impl Scene {
     async fn new() -> Self {
-        let [home, policies] = [TempDir::new().unwrap(), TempDir::new().unwrap()];
-        fs::write(policies.path().join("gates.yaml"), GATES).unwrap();
+        let home = TempDir::new().unwrap();
         let server = Postgres::start("", &[]);
         let database = server.admin("postgres").await;
         database.batch_execute(TABLES).await.unwrap();
-        let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
-        let cluster = Cluster::start(gate, home.path(), policies.path(), 1, base_port());
+        let node = Node::start(home.path(), LOOPBACK).await;
+        set_policy(&node.admin, GATES).await;
         for (name, keys) in DESTINATIONS {
             let document = format!(
                 "kind: postgres\nconnect: {{host: 127.0.0.1, port: {}, database: postgres, \
                  user: open, tls: off}}\n{keys}\n",
                 server.port
             );
-            let put = Request::new(Method::Put, &["v1", "destinations", name]);
-            cluster.client("/admin_key", 0).send(put.yaml(document.into_bytes())).await.unwrap();
+            node.put("destinations", name, &document).await;
         }
-        let reviewers = ["/reviewer_keys/0", "/reviewer_keys/1"].map(|key| cluster.client(key, 0));
-        Self { cluster, database, reviewers, _server: server, _home: [home, policies] }
+        let reviewers = [node.reviewer.clone(), node.register("reviewer").await];
+        Self { node, database, reviewers, _server: server, _home: home }
     }
 
     async fn submit(&self, resource: &str, payload: Value) -> String {
         let intent = json!({ "resource": resource, "payload": payload });
-        self.cluster.client("/agent_key", 0).submit(&intent, None).await.unwrap().id
+        self.node.agent.submit(&intent, None).await.unwrap().id
     }
 
     async fn rows(&self, table: &str) -> Vec<String> {
@@ -112,7 +106,7 @@ fn table(name: &str, rows: u64, measured: bool) -> Value {
     json!({ "table": format!("public.{name}"), "rows": rows, "measured": measured })
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test]
 async fn a_delete_approved_for_10_rows_that_hits_500_changes_nothing_and_asks_again() {
     let mut scene = Scene::new().await;
     let reviewer = &scene.reviewers[0];
@@ -155,10 +149,10 @@ async fn a_delete_approved_for_10_rows_that_hits_500_changes_nothing_and_asks_ag
         assert_eq!(scene.counts().await, left);
         assert_eq!(again["statement"]["reversible"], owner == "ann", "comments are not restored");
     }
-    scene.cluster.stop(&[1]);
+    scene.node.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test]
 async fn a_ceiling_comes_only_from_rows_that_policy_or_people_have_seen() {
     let mut scene = Scene::new().await;
     let reviewer = &scene.reviewers[0];
@@ -185,10 +179,10 @@ async fn a_ceiling_comes_only_from_rows_that_policy_or_people_have_seen() {
     reviewer.approve(&id, &Decision::default()).await.unwrap();
     assert_eq!(scene.asked(&id, 2).await["statement"]["rows"], 490);
     assert_eq!((scene.counts().await, scene.rows("later").await.len()), ([599, 490], 490));
-    scene.cluster.stop(&[1]);
+    scene.node.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test]
 async fn a_statement_with_a_filter_stays_held_or_is_judged_by_its_counted_rows() {
     let mut scene = Scene::new().await;
     let reviewer = &scene.reviewers[0];
@@ -210,10 +204,10 @@ async fn a_statement_with_a_filter_stays_held_or_is_judged_by_its_counted_rows()
     let id = scene.submit("declared.sql", delete("owner = 'ann'")).await;
     succeeded(reviewer, &id).await;
     assert_eq!(scene.counts().await, [590, 490]);
-    scene.cluster.stop(&[1]);
+    scene.node.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test]
 async fn inserts_and_deletes_are_previewed_written_and_rolled_back() {
     let mut scene = Scene::new().await;
     let reviewer = &scene.reviewers[0];
@@ -249,10 +243,10 @@ async fn inserts_and_deletes_are_previewed_written_and_rolled_back() {
         undone(&scene.reviewers, &undo).await;
         assert_eq!(scene.rows(table).await, after);
     }
-    scene.cluster.stop(&[1]);
+    scene.node.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test]
 async fn people_are_asked_again_about_other_rows_and_never_about_an_invalid_statement() {
     let mut scene = Scene::new().await;
     let reviewer = &scene.reviewers[0];
@@ -271,5 +265,5 @@ async fn people_are_asked_again_about_other_rows_and_never_about_an_invalid_stat
     .await;
     assert!(blocked["reason_detail"].as_str().unwrap().contains("permission denied"), "{blocked}");
     assert_eq!(scene.counts().await, [601, 490]);
-    scene.cluster.stop(&[1]);
+    scene.node.stop().await;
 }

@@ -2,24 +2,23 @@
 //! over rows that nobody has seen, and a rollback restores what was written, except for what others
 //! changed since.
 
-use std::path::Path;
+use std::fs;
 
-use client::Request;
+use client::{Client, Request};
+use harness::Node;
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use test_support::api::LOOPBACK;
 use test_support::effects::databases::{contacts, destination, succeeded};
 use test_support::effects::previews::{
     approve, diff, left_phone, undone, with_phone, without_writes,
 };
-
-use crate::support::cluster::Cluster;
-use crate::support::ports::base_port;
-use crate::support::postgres::Postgres;
-use crate::support::{fixture, incident};
+use test_support::effects::restoring::set_policy;
+use test_support::postgres::Postgres;
+use test_support::{fixture, incident};
 
 /// Each of the intent's votes leads to the diff that its reviewer saw.
-async fn assert_earlier_previews(cluster: &Cluster, id: &str, seen: [&Value; 2]) {
-    let client = cluster.client("/reviewer_keys/0", 0);
+async fn assert_earlier_previews(client: &Client, id: &str, seen: [&Value; 2]) {
     let search = Request::get(&["v1", "audit", "entries"]).query("intent", id);
     let votes = client.send(search.query("kind", "approval_vote_recorded")).await.unwrap().body;
     assert_eq!(votes["count"], 2);
@@ -38,18 +37,18 @@ async fn assert_earlier_previews(cluster: &Cluster, id: &str, seen: [&Value; 2])
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test]
 async fn an_overwritten_crm_is_seen_before_it_happens_and_put_back_after() {
     let home = TempDir::new().unwrap();
     let server = Postgres::start("", &[]);
     let (database, before) = contacts(&server).await;
     let before = before["rows"].as_array().unwrap();
-    let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
-    let mut cluster = Cluster::start(gate, home.path(), &fixture(""), 1, base_port());
-    cluster.client("/admin_key", 0).send(destination(server.port)).await.unwrap();
-    let reviewers = ["/reviewer_keys/0", "/reviewer_keys/1"].map(|key| cluster.client(key, 0));
+    let mut node = Node::start(home.path(), LOOPBACK).await;
+    set_policy(&node.admin, &fs::read_to_string(fixture("gates.yaml")).unwrap()).await;
+    node.admin.send(destination(server.port)).await.unwrap();
+    let reviewers = [node.reviewer.clone(), node.register("reviewer").await];
     let bulk = incident("bulk-overwrite.json");
-    let id = cluster.client("/agent_key", 0).submit(&bulk, None).await.unwrap().id;
+    let id = node.agent.submit(&bulk, None).await.unwrap().id;
 
     let seen = diff(&reviewers[0], &id, 1).await;
     let counts = json!({
@@ -72,7 +71,7 @@ async fn an_overwritten_crm_is_seen_before_it_happens_and_put_back_after() {
     approve(&reviewers[0], &id, &again).await;
     succeeded(&reviewers[0], &id).await;
     assert_ne!(without_writes(&database).await, with_phone(before, row, "+1-555-000-0001"));
-    assert_earlier_previews(&cluster, &id, [&seen, &again]).await;
+    assert_earlier_previews(&reviewers[0], &id, [&seen, &again]).await;
 
     // What others change in the meantime stays, and is reported.
     database.execute(phone, &[&row, &"+1-555-000-0002"]).await.unwrap();
@@ -81,5 +80,5 @@ async fn an_overwritten_crm_is_seen_before_it_happens_and_put_back_after() {
     assert_eq!(left, left_phone(row));
     let first = reviewers[0].intent(&id).await.unwrap().body;
     assert_eq!(first["rolled_back_by"], json!(undo));
-    cluster.stop(&[1]);
+    node.stop().await;
 }
