@@ -1,6 +1,7 @@
 //! Keeps commands waiting, so that a test chooses when they are applied, and in which order.
 
 use std::collections::VecDeque;
+use std::time::Duration;
 
 use cluster_log::{Committed, ProposeError, Reach};
 use ledger::forms::{BatchHeader, Command, decode_batch, encode_batch, encode_command};
@@ -9,6 +10,9 @@ use types::limits::BATCH_COMMANDS_MAX;
 use types::{LogTime, NodeId};
 
 use crate::handle::MemoryLog;
+
+/// The ledger compares times, so a command must be later than the answer that it follows.
+const ENTRY_TAKES: Duration = Duration::from_millis(1);
 
 /// A command that is not applied yet, and who waits for it.
 pub(crate) struct Pending {
@@ -69,7 +73,7 @@ impl MemoryLog {
         self.next_entry.lock().push(pending);
         let log = self.this.upgrade().expect("it is borrowed");
         tokio::spawn(async move {
-            tokio::task::yield_now().await;
+            tokio::time::sleep(ENTRY_TAKES).await;
             // The lock keeps the entries in the order of their commands.
             let mut waiting = log.next_entry.lock();
             let count = waiting.len().min(BATCH_COMMANDS_MAX);
