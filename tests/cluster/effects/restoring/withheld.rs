@@ -78,12 +78,17 @@ async fn no_operation_shows_an_agent_a_value_of_the_target() {
     assert_eq!(ended(&node.agent, &restored).await["rollback_result"]["restored"], 1);
     ids.extend([held.unwrap().to_owned(), restored]);
 
-    for id in &ids {
-        let mut seen = String::new();
-        for part in ["", "/diff"] {
-            seen += &reviewer.call("GET", &format!("/v1/intents/{id}{part}"), &json!({})).await;
+    let auditor = json!({ "name": "otto", "role": "auditor" });
+    let auditor = node.admin.post(&["v1", "agents", "register"], &auditor).await.unwrap();
+    let auditor = Caller::new(node, auditor.text("apiKey").unwrap().to_owned());
+    for (role, person) in [("a reviewer", &reviewer), ("an auditor", &auditor)] {
+        for id in &ids {
+            let mut seen = String::new();
+            for part in ["", "/diff"] {
+                seen += &person.call("GET", &format!("/v1/intents/{id}{part}"), &json!({})).await;
+            }
+            assert!(has_secret(&seen), "{role} sees no secret in {seen}");
         }
-        assert!(has_secret(&seen), "a reviewer sees no secret in {seen}");
     }
     let path = format!("/v1/intents/{}/diff?summary=true", ids[3]);
     let diff = agent.call("GET", &path, &json!({})).await;

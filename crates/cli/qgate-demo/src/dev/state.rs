@@ -13,9 +13,8 @@ use client::{Endpoint, Settings, TlsFiles};
 use qgate_node::config::archiving::Archive;
 use qgate_node::config::secret_sources::Secret;
 use qgate_node::config::{
-    Audit, Cluster, Config, Http, Join, ListenerTls, Node, Peer, Registration,
+    Audit, Cluster, Config, Http, Join, ListenerTls, Node, Outbound, Peer, Registration, Sinks,
 };
-use qgate_node::config::{Outbound, Sinks};
 use qgate_terminal::authority_dir::PeerTls;
 use qgate_terminal::failure::Failure;
 use qgate_terminal::files;

@@ -8,8 +8,7 @@ use std::sync::Arc;
 
 use node::Egress;
 use oidc::{Issuer, Issuers, Provider, SECRET_NAMESPACE, WorkloadSettings};
-use outbound::Roots;
-use outbound::{AddressRule, check_url};
+use outbound::{AddressRule, Roots, check_url};
 use qgate_terminal::failure::Failure;
 use types::limits::WORKLOAD_ISSUERS_MAX;
 
