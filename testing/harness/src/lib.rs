@@ -115,11 +115,6 @@ impl Node {
         self.api.wait_until_ready().await;
     }
 
-    /// Changes its configuration, for the next start.
-    pub fn configure(&mut self, change: impl Fn(String) -> String) {
-        self.machine.configuration = change(self.machine.configuration.clone());
-    }
-
     /// What it logged, over all starts.
     pub fn log(&self) -> String {
         self.lines.text()

@@ -18,17 +18,15 @@ struct Sections {
     outbound: Outbound,
     secrets: BTreeMap<String, Secret>,
     sinks: Sinks,
-    executor_drain_seconds: Option<u64>,
 }
 
 pub(crate) fn read(yaml: &str, home: &Path, id: NodeId, data_key: &DataKey) -> (Settings, Egress) {
     let sections = serde_yaml::from_str::<Option<Sections>>(yaml).unwrap().unwrap_or_default();
-    let Sections { outbound, secrets, sinks, executor_drain_seconds } = sections;
+    let Sections { outbound, secrets, sinks } = sections;
     let mut roots = Roots::none();
     if let Some(file) = &outbound.ca_file {
         roots.add_pem(&std::fs::read(home.join(file)).unwrap()).unwrap();
     }
-    let drain = executor_drain_seconds.map(Duration::from_secs);
     let settings = Settings {
         id,
         version: env!("CARGO_PKG_VERSION"),
@@ -36,7 +34,7 @@ pub(crate) fn read(yaml: &str, home: &Path, id: NodeId, data_key: &DataKey) -> (
         data_key: data_key.clone(),
         audit_key: SigningKey::of_seed(&[id.0.to_le_bytes()[0]; 32]),
         audit_is_public: false,
-        drain: drain.unwrap_or(Duration::from_millis(EXECUTOR_DRAIN_MS_DEFAULT)),
+        drain: Duration::from_millis(EXECUTOR_DRAIN_MS_DEFAULT),
         archive: None,
         backup: None,
     };
