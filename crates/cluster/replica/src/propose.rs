@@ -7,9 +7,11 @@
 //! `Unknown`.
 
 use std::collections::VecDeque;
+use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
+use std::task::Poll;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -64,16 +66,7 @@ pub(crate) async fn run(core: Arc<Core>) {
             free.ok().and_then(|mut free| free.split(1))
         };
         let Some(permit) = permit else { break };
-        let Some(items) = overdue.next_batch().await else { break };
-        if core.open_route() != Some(route) {
-            if route.is_here() {
-                core.queue.put_back(items, false);
-            } else {
-                // This node may have become leader while it waited, with commands of its own.
-                core.queue.put_back_untried(items);
-            }
-            continue;
-        }
+        let Some(items) = overdue.next_batch(route).await else { break };
         let items = if route.is_here() { items } else { Item::for_any_leader(items) };
         if items.is_empty() {
             continue;
@@ -272,11 +265,17 @@ impl Overdue {
         }
     }
 
-    /// Waits for commands. Meanwhile the queue is empty, so only batches in flight can time out.
-    async fn next_batch(&mut self) -> Option<Vec<Item>> {
+    /// Waits for commands, and takes none if `route` is no longer the open one. Meanwhile the queue
+    /// is empty, so only batches in flight can time out.
+    async fn next_batch(&mut self, route: Route) -> Option<Vec<Item>> {
         loop {
+            // It needs no waker: whatever wakes this task, it is polled before the queue.
+            let moved = poll_fn(|_| {
+                if self.core.open_route() == Some(route) { Poll::Pending } else { Poll::Ready(()) }
+            });
             tokio::select! {
                 biased;
+                () = moved => return Some(Vec::new()),
                 items = self.core.queue.take() => return items,
                 _ = self.look.tick(), if !self.watched.is_empty() => self.give_up(),
             }

@@ -200,20 +200,11 @@ impl Queue {
     /// Puts a batch back after a failed attempt. `was_sent`: it may be in the log anyway; sent
     /// again it is recognised. What must not be retried is answered with an error.
     pub(crate) fn put_back(&self, items: Vec<Item>, was_sent: bool) {
-        self.put_back_if(items, was_sent, |item| item.stays(self.patience));
-    }
-
-    /// Puts a whole batch back that no attempt was made with.
-    pub(crate) fn put_back_untried(&self, items: Vec<Item>) {
-        self.put_back_if(items, false, |_| true);
-    }
-
-    fn put_back_if(&self, items: Vec<Item>, was_sent: bool, stays: impl Fn(&Item) -> bool) {
         let mut failed = Vec::new();
         let mut waiting = self.waiting.lock();
         for mut item in items.into_iter().rev() {
             item.was_sent |= was_sent;
-            if !waiting.is_closed && stays(&item) {
+            if !waiting.is_closed && item.stays(self.patience) {
                 waiting.bytes += item.command.len();
                 waiting.items.push_front(Item { start: 0, ..item });
             } else {
