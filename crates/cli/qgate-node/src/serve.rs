@@ -258,7 +258,11 @@ impl Node {
     /// on disk before it is proposed to the cluster.
     async fn open(&self, config: &Config) -> Result<(), Failure> {
         let gate = self.running.gate();
-        data_key::check_members(&self.replica, &gate.settings().data_key).await?;
+        self.replica.check_data_keys().await.map_err(|reason| self.failed(&reason))?;
+        if gate.settings().data_key.has_next() {
+            let warning = "the data key is not replaced yet: its new line is still marked `next`";
+            tracing::warn!(target: LOG_TARGET, "{warning}");
+        }
         let cannot = |what: String| Failure::refused(format!("node {} {what}", self.id));
         let found = tokio::select! {
             found = self.replica.wait_for_leader(LEAD_WITHIN) => found,

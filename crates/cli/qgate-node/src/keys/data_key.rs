@@ -1,14 +1,12 @@
 //! The data key of a node: created on its first start, required ever after.
 //!
-//! Invariant: data that may contain sealed tokens is never opened with a new key, and no cluster
-//! has two.
+//! Invariant: data that may contain sealed tokens is never opened with a new key.
 
 use std::path::Path;
 
 use cluster_keys::seal::DataKey;
 use qgate_terminal::failure::Failure;
 use qgate_terminal::key_file;
-use replica::Replica;
 
 const NAME: &str = "data key";
 
@@ -28,25 +26,6 @@ pub fn load(path: &Path, may_make: bool) -> Result<DataKey, Failure> {
             Err(Failure::refused(what).next(NEXT))
         }
     }
-}
-
-/// Keeps a node from serving if it and a running member could not decrypt each other's data.
-pub(crate) async fn check_members(replica: &Replica, key: &DataKey) -> Result<(), Failure> {
-    if let Some(other) = replica.find_data_key_conflict().await {
-        let what = format!(
-            "this node and node {} have different lines in data.key, so one could not decrypt what \
-             the other encrypts",
-            other.0
-        );
-        return Err(Failure::refused(what).next(
-            "give every node the same lines, and delete none; keep a new line marked `next` until \
-             every node has restarted with it (docs/reference/storage.md)",
-        ));
-    }
-    if key.has_next() {
-        tracing::warn!("the data key is not replaced yet: its new line is still marked `next`");
-    }
-    Ok(())
 }
 
 #[cfg(test)]

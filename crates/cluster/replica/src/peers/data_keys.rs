@@ -5,9 +5,7 @@ use std::time::Duration;
 
 use cluster_keys::seal::DataKey;
 use futures::future::join_all;
-use openraft::async_runtime::watch::WatchReceiver as _;
 use proto::peer::ProbeReply;
-use types::NodeId;
 
 use crate::node::Replica;
 use crate::peers::probe::look;
@@ -17,27 +15,35 @@ use crate::shared::Core;
 const STARTING_FOR: Duration = Duration::from_secs(60);
 
 impl Replica {
-    /// Probes the other members, and returns one whose key file conflicts with this node's. A
-    /// member that is down makes the same check when it starts.
-    pub async fn find_data_key_conflict(&self) -> Option<NodeId> {
-        let core = &self.core;
-        let members = core.metrics.borrow_watched().membership_config.clone();
-        let others = members.membership().nodes().filter(|(node, _)| **node != core.config.node.0);
-        let probes: Vec<_> = others.map(|(node, at)| look(core, *node, at, &[])).collect();
-        let mut replies = join_all(probes).await.into_iter().flatten();
-        let found = replies.find(|(_, reply)| conflicts(&core.config.data_key, reply));
-        found.map(|(node, _)| NodeId(node))
+    /// Probes the other members before this node serves, and stops it if one has a conflicting key
+    /// file. A member that is down makes the same check when it starts.
+    ///
+    /// # Errors
+    /// The reason why this node cannot continue.
+    pub async fn check_data_keys(&self) -> Result<(), String> {
+        let (core, others) = (&self.core, self.core.other_members());
+        let probes: Vec<_> = others.iter().map(|(node, at)| look(core, *node, at, &[])).collect();
+        let replies: Vec<_> = join_all(probes).await.into_iter().flatten().collect();
+        stop_on_conflict(core, &replies, true);
+        core.fault.borrow().clone().map_or(Ok(()), Err)
     }
 }
 
-/// Stops this node if it conflicts with members that were running, but silent, when it started.
-pub(super) fn stop_on_conflict(core: &Core, replies: &[(u64, ProbeReply)]) {
+/// Stops this node for a conflict. After the first check, only members that started earlier count.
+pub(super) fn stop_on_conflict(core: &Core, replies: &[(u64, ProbeReply)], is_first: bool) {
     let (key, uptime) = (&core.config.data_key, core.started.elapsed());
     let is_older = |peer: &ProbeReply| peer.uptime_ms.map(Duration::from_millis) > Some(uptime);
-    let count = replies.iter().filter(|(_, peer)| is_older(peer) && conflicts(key, peer)).count();
+    let counts = |peer: &ProbeReply| (is_first || is_older(peer)) && conflicts(key, peer);
+    let found: Vec<_> = replies.iter().filter(|(_, peer)| counts(peer)).collect();
     // Later on, one member that returns after a partition must not stop all the others.
-    if count > 0 && (uptime < STARTING_FOR || 2 * count > replies.len()) {
-        core.fail("it and a running node have different lines in data.key".into());
+    if let Some((other, _)) = found.first()
+        && (is_first || uptime < STARTING_FOR || 2 * found.len() > replies.len())
+    {
+        core.fail(format!(
+            "it and node {other} have different lines in data.key, so one could not decrypt what \
+             the other encrypts; give every node the same lines, delete none, and keep a new line \
+             marked `next` until every node has restarted with it (docs/reference/storage.md)"
+        ));
     }
 }
 

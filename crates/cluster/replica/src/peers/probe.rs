@@ -131,7 +131,7 @@ pub(crate) async fn run(core: Arc<Core>) {
         let indexes = newest(&core);
         let looks = others.iter().map(|(node, address)| look(&core, *node, address, &indexes));
         let replies: Vec<(u64, ProbeReply)> = join_all(looks).await.into_iter().flatten().collect();
-        stop_on_conflict(&core, &replies);
+        stop_on_conflict(&core, &replies, false);
         core.look.measure_majority(&voters);
         core.compare_clocks(&voters);
         let yields = yields_to_older_build(&core, &voters);
