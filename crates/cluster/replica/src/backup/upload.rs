@@ -49,11 +49,11 @@ fn uploading_term(core: &Core) -> Option<u64> {
 }
 
 async fn upload_log(chain: &Chain) {
-    let mut end = None;
+    let (mut end, mut marked) = (None, false);
     let mut warned_at: Option<Instant> = None;
     loop {
         let next = Instant::now() + chain.settings.upload_every;
-        match round(chain, &mut end).await {
+        match round(chain, &mut end, &mut marked).await {
             Ok(()) if warned_at.is_some() => {
                 warned_at = None;
                 tracing::info!("uploads to the backup work again");
@@ -68,13 +68,16 @@ async fn upload_log(chain: &Chain) {
     }
 }
 
-async fn round(chain: &Chain, end: &mut Option<End>) -> Result<(), BackupError> {
+async fn round(chain: &Chain, end: &mut Option<End>, marked: &mut bool) -> Result<(), BackupError> {
     let known = match end.take() {
         Some(known) => known,
         None => chain.find_end().await?,
     };
-    let is_first = chain.confirmed.lock().is_none();
     chain.catch_up(end.insert(known)).await?;
-    // From then on, the checks for a successor keep the file.
-    if is_first { marker::set(&chain.core, &chain.settings) } else { Ok(()) }
+    // The checks for a successor keep the file on every node, but an outage may precede the next.
+    if !*marked {
+        marker::set(&chain.core, &chain.settings)?;
+        *marked = true;
+    }
+    Ok(())
 }
