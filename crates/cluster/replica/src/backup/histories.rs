@@ -59,10 +59,9 @@ pub(super) async fn relatives(
         if folder.name() == own.name() {
             continue;
         }
-        let (last, catalog) = folder.last_segment(SKIPPED_SEGMENTS_MAX).await?;
-        let other = History { folder, last, catalog: catalog.unwrap_or_default() };
-        found.extend((last > 0 && other.is_related(&own.cluster_id, ancestors)).then_some(other));
+        found.push(History::from_newest(folder, SKIPPED_SEGMENTS_MAX).await?);
     }
+    found.retain(|other| other.last > 0 && other.is_related(&own.cluster_id, ancestors));
     Ok(found)
 }
 
@@ -113,6 +112,12 @@ pub(super) fn production(all: &[History], at: Option<LogTime>) -> Option<usize> 
 }
 
 impl History {
+    /// Takes the newest catalog that can be read among this many segments.
+    pub(super) async fn from_newest(folder: Folder, tries: usize) -> Result<Self, BackupError> {
+        let (last, catalog) = folder.last_segment(tries).await?;
+        Ok(Self { folder, last, catalog: catalog.unwrap_or_default() })
+    }
+
     /// Lists all objects, so that lost ones are noticed. `None` if the folder has no objects.
     pub(super) async fn read(folder: Folder) -> Result<Option<Self>, BackupError> {
         let mut last = 0;

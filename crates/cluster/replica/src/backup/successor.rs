@@ -143,6 +143,7 @@ async fn check(core: &Core, settings: &BackupSettings) -> Result<Finding, Backup
         (true, false) => marker::set(core, settings).err(),
         (false, false) | (true, true) => None,
     };
+    let newest_record = |folder| History::from_newest(folder, SEGMENTS_TRIED_MAX);
     let reads = stream::iter(folders).map(newest_record).buffered(FOLDERS_AT_ONCE).boxed();
     let mut others = Vec::new();
     for read in reads.collect::<Vec<_>>().await {
@@ -171,11 +172,6 @@ async fn check(core: &Core, settings: &BackupSettings) -> Result<Finding, Backup
             ))
         }),
     })
-}
-
-async fn newest_record(folder: Folder) -> Result<History, BackupError> {
-    let (last, catalog) = folder.last_segment(SEGMENTS_TRIED_MAX).await?;
-    Ok(History { folder, last, catalog: catalog.unwrap_or_default() })
 }
 
 /// Keeps the result of a check, and logs a new kind of doubt.
