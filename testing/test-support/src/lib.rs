@@ -9,6 +9,7 @@ pub mod crms;
 pub mod effects;
 pub mod http;
 pub mod link;
+pub mod phone;
 pub mod ports;
 pub mod postgres;
 pub mod target;

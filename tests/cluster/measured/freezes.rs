@@ -10,9 +10,9 @@ use client::Request;
 use rustix::process::Signal;
 use serde_json::json;
 use tempfile::TempDir;
+use test_support::phone::now;
 
 use crate::measured::{cluster, put, quick};
-use crate::moments::targets::now;
 use crate::support::shown;
 
 const FREEZES: usize = 20;

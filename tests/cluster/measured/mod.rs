@@ -12,8 +12,9 @@ use client::{Client, Method, Request};
 use faulty_target::{CallPlan, Target};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use test_support::phone::{http, listen, now};
 
-use crate::moments::targets::{Leads, http, listen, now};
+use crate::moments::targets::Leads;
 use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;

@@ -6,8 +6,6 @@
 //! number of the round is the seed. The tests run one round; `MOMENTS_ROUNDS=25` asks for more. The
 //! counts are printed.
 
-mod kept;
-mod phone;
 pub(crate) mod targets;
 
 use std::path::Path;
@@ -18,9 +16,9 @@ use client::{Client, Method, Request, Resolution, Submitted, Verdict};
 use rustix::process::Signal;
 use serde_json::json;
 use tempfile::TempDir;
+use test_support::phone::{Phone, drawn, payload};
 use tokio::task::JoinHandle;
 
-use crate::moments::phone::{Phone, drawn, payload};
 use crate::moments::targets::Leads;
 use crate::support::cluster::Cluster;
 use crate::support::node::eventually;

@@ -1,18 +1,10 @@
-//! A table of leads that counts its writes, and targets of calls on this machine.
+//! A table of leads that counts its writes.
 
 #![allow(dead_code, reason = "each test uses its part of it")]
 
-use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
-
-use faulty_target::Target;
-use tokio::net::TcpListener;
 
 use crate::support::postgres::Postgres;
-
-/// When the clock of this process started.
-static BEGAN: LazyLock<Instant> = LazyLock::new(Instant::now);
 
 const TABLE: &str = "
     CREATE TABLE leads (id text PRIMARY KEY, phone text, writes int NOT NULL DEFAULT 0);
@@ -67,26 +59,4 @@ impl Leads {
         let rows = self.database.query(statement, &[]).await.unwrap();
         rows.iter().map(|row| (row.get(0), row.get(1))).collect()
     }
-}
-
-/// The time that targets keep.
-pub(crate) fn now() -> Duration {
-    BEGAN.elapsed()
-}
-
-/// Serves a target on a port of its own.
-pub(crate) async fn listen(target: &Target) -> u16 {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let port = listener.local_addr().unwrap().port();
-    tokio::spawn(target.clone().serve(listener));
-    port
-}
-
-/// The document of a target behind a port.
-pub(crate) fn http(port: u16, honours_key: bool, timeout: &str) -> String {
-    let (idempotency, path) = if honours_key { ("header", "keyed") } else { ("none", "plain") };
-    format!(
-        "kind: http\nidempotency: {idempotency}\n\
-         request: {{url: 'http://127.0.0.1:{port}/{path}', timeout: {timeout}}}\n"
-    )
 }

@@ -11,6 +11,7 @@ mod early_claims;
 mod faults;
 mod freezes;
 mod halfway;
+mod kept;
 mod mail_tokens;
 mod notices;
 mod outages;

@@ -2,8 +2,8 @@
 //! later calls succeed.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::sync::{Arc, LazyLock, Mutex};
+use std::time::{Duration, Instant};
 
 use checker::effects::Effect;
 use faulty_target::{CallPlan, Connections, EffectRecord, Ending, HANGS, Target};
@@ -11,8 +11,10 @@ use rand::SeedableRng as _;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;
 use serde_json::{Value, json};
+use tokio::net::TcpListener;
 
-use crate::moments::targets::{http, listen, now};
+/// When the clock of this process started.
+static BEGAN: LazyLock<Instant> = LazyLock::new(Instant::now);
 
 /// The time-out of a call: far shorter than the line may hang.
 const TIMEOUT: &str = "1s";
@@ -32,7 +34,7 @@ const FATES: [(&str, CallPlan); 9] = [
 
 /// The faults of the first calls of this many intents: evenly distributed, in an order that follows
 /// from the seed.
-pub(crate) fn drawn(seed: usize, intents: usize) -> Vec<&'static str> {
+pub fn drawn(seed: usize, intents: usize) -> Vec<&'static str> {
     let names = FATES.iter().map(|(name, _)| *name).cycle();
     let mut fates: Vec<_> = names.skip(seed % FATES.len()).take(intents).collect();
     fates.shuffle(&mut StdRng::seed_from_u64(seed as u64));
@@ -40,12 +42,12 @@ pub(crate) fn drawn(seed: usize, intents: usize) -> Vec<&'static str> {
 }
 
 /// The payload of a call with this fault.
-pub(crate) fn payload(number: usize, fate: &str) -> Value {
+pub fn payload(number: usize, fate: &str) -> Value {
     json!({ "call": number, "befalls": fate })
 }
 
 /// The line.
-pub(crate) struct Phone {
+pub struct Phone {
     target: Target,
     port: u16,
     calls: Arc<Mutex<Calls>>,
@@ -60,7 +62,7 @@ struct Calls {
 }
 
 impl Phone {
-    pub(crate) async fn start() -> Self {
+    pub async fn start() -> Self {
         let calls: Arc<Mutex<Calls>> = Arc::default();
         let kept = calls.clone();
         let target = Target::new(now).faring(move |call| kept.lock().unwrap().next(call));
@@ -68,38 +70,38 @@ impl Phone {
         Self { target, port, calls }
     }
 
-    pub(crate) fn document(&self, honours_key: bool) -> String {
+    pub fn document(&self, honours_key: bool) -> String {
         http(self.port, honours_key, TIMEOUT)
     }
 
     /// A document with `Idempotency-Key` whose calls do not time out.
-    pub(crate) fn patient_document(&self) -> String {
+    pub fn patient_document(&self) -> String {
         http(self.port, true, "120s")
     }
 
     /// What it did for an intent.
-    pub(crate) fn done(&self, intent: &str) -> Vec<EffectRecord> {
+    pub fn done(&self, intent: &str) -> Vec<EffectRecord> {
         let mut log = self.target.log();
         log.retain(|kept| kept.effect.intent == intent);
         log
     }
 
     /// Whether all of its late effects have happened.
-    pub(crate) fn is_idle(&self) -> bool {
+    pub fn is_idle(&self) -> bool {
         self.target.is_idle()
     }
 
-    pub(crate) fn connections(&self) -> Connections {
+    pub fn connections(&self) -> Connections {
         self.target.connections()
     }
 
     /// How many calls came for an intent.
-    pub(crate) fn came(&self, intent: &str) -> u32 {
+    pub fn came(&self, intent: &str) -> u32 {
         self.calls.lock().unwrap().came.get(intent).copied().unwrap_or_default()
     }
 
     /// The number of calls with each fault.
-    pub(crate) fn befell(&self) -> [(&'static str, u32); FATES.len()] {
+    pub fn befell(&self) -> [(&'static str, u32); FATES.len()] {
         let calls = self.calls.lock().unwrap();
         FATES.map(|(name, _)| (name, calls.befell.get(name).copied().unwrap_or_default()))
     }
@@ -119,4 +121,26 @@ impl Calls {
         let span = |factor: u64| Duration::from_millis(number * factor % 40);
         CallPlan { before: fare.before + span(7), after: fare.after + span(11), ..fare }
     }
+}
+
+/// The time that targets keep.
+pub fn now() -> Duration {
+    BEGAN.elapsed()
+}
+
+/// Serves a target on a port of its own.
+pub async fn listen(target: &Target) -> u16 {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let port = listener.local_addr().unwrap().port();
+    tokio::spawn(target.clone().serve(listener));
+    port
+}
+
+/// The document of a target behind a port.
+pub fn http(port: u16, honours_key: bool, timeout: &str) -> String {
+    let (idempotency, path) = if honours_key { ("header", "keyed") } else { ("none", "plain") };
+    format!(
+        "kind: http\nidempotency: {idempotency}\n\
+         request: {{url: 'http://127.0.0.1:{port}/{path}', timeout: {timeout}}}\n"
+    )
 }

@@ -1,10 +1,10 @@
 //! A target closes the connections that the gate keeps, at each moment of a call.
 
 use faulty_target::Connections;
+use harness::Node;
 use tempfile::TempDir;
-
-use super::phone::{Phone, payload};
-use crate::support::node::{LOOPBACK, Node, eventually};
+use test_support::api::{LOOPBACK, eventually};
+use test_support::phone::{Phone, payload};
 
 const CLOSINGS: [&str; 3] = ["closed and not done", "done, reply lost", "done, reply cut"];
 
@@ -17,7 +17,7 @@ async fn call(node: &Node, number: usize, fate: &str) -> String {
     id
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_kept_connection_that_closes_causes_neither_a_second_effect_nor_a_doubt() {
     let home = TempDir::new().unwrap();
     let (mut node, phone) = (Node::start(home.path(), LOOPBACK).await, Phone::start().await);
@@ -29,10 +29,10 @@ async fn a_kept_connection_that_closes_causes_neither_a_second_effect_nor_a_doub
         assert_eq!(node.trail(&id, "execution_claimed").await.len(), 1, "{fate}");
     }
     assert_eq!(phone.connections().accepted, 1 + CLOSINGS.len());
-    node.stop();
+    node.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_changed_destination_gets_a_new_connection() {
     let home = TempDir::new().unwrap();
     let (mut node, phone) = (Node::start(home.path(), LOOPBACK).await, Phone::start().await);
@@ -49,5 +49,5 @@ async fn a_changed_destination_gets_a_new_connection() {
         (phone.connections() == expected).then_some(())
     })
     .await;
-    node.stop();
+    node.stop().await;
 }
