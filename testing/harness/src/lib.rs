@@ -159,12 +159,12 @@ impl Machine {
     }
 
     async fn start(&mut self, home: &Path) {
-        let (settings, egress) =
+        let (settings, egress, inbound) =
             settings::read(&self.configuration, home, self.log.status().node, &self.data_key);
         let mut node = node::Node::start(self.log.clone(), settings, egress);
         let listener = TcpListener::bind(("127.0.0.1", self.port)).await.unwrap();
         let grpc = TcpListener::bind(("127.0.0.1", self.port + GRPC_OFFSET)).await.unwrap();
-        let routes = node.open(node::Inbound::default());
+        let routes = node.open(inbound);
         let behind = Http::new(routes.routes(), routes.intake(), routes.excess());
         let mut server = JoinSet::new();
         let stopping = Box::pin(node.stopping());

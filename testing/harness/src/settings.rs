@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use cluster_keys::seal::DataKey;
 use gate::SigningKey;
-use node::{Egress, Outbound, Settings, Sinks};
+use node::{Egress, Inbound, Outbound, Settings, Sinks};
+use oidc::{Issuers, Provider};
 use outbound::{Roots, Secret};
 use serde::Deserialize;
 use types::NodeId;
@@ -15,14 +17,20 @@ use types::limits::EXECUTOR_DRAIN_MS_DEFAULT;
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 struct Sections {
+    oidc: Option<oidc::Settings>,
     outbound: Outbound,
     secrets: BTreeMap<String, Secret>,
     sinks: Sinks,
 }
 
-pub(crate) fn read(yaml: &str, home: &Path, id: NodeId, data_key: &DataKey) -> (Settings, Egress) {
+pub(crate) fn read(
+    yaml: &str,
+    home: &Path,
+    id: NodeId,
+    data_key: &DataKey,
+) -> (Settings, Egress, Inbound) {
     let sections = serde_yaml::from_str::<Option<Sections>>(yaml).unwrap().unwrap_or_default();
-    let Sections { outbound, secrets, sinks } = sections;
+    let Sections { oidc, outbound, secrets, sinks } = sections;
     let mut roots = Roots::none();
     if let Some(file) = &outbound.ca_file {
         roots.add_pem(&std::fs::read(home.join(file)).unwrap()).unwrap();
@@ -38,5 +46,11 @@ pub(crate) fn read(yaml: &str, home: &Path, id: NodeId, data_key: &DataKey) -> (
         archive: None,
         backup: None,
     };
-    (settings, Egress::new(&outbound, &secrets, &sinks, roots, home).unwrap())
+    let egress = Egress::new(&outbound, &secrets, &sinks, roots, home).unwrap();
+    let provider = oidc.map(|section| {
+        let (client, secrets) = egress.client();
+        Provider::new(section, client, secrets)
+    });
+    let issuers = Arc::new(Issuers { provider, workloads: Vec::new() });
+    (settings, egress, Inbound { issuers, ..Inbound::default() })
 }

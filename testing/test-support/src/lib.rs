@@ -8,6 +8,7 @@ pub mod crm;
 pub mod crms;
 pub mod effects;
 pub mod http;
+pub mod issuer;
 pub mod link;
 pub mod phone;
 pub mod ports;

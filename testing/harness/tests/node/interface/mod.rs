@@ -3,3 +3,4 @@
 mod before;
 mod grpc;
 mod namespaces;
+mod sign_in;
