@@ -13,9 +13,10 @@ use client::{Decision, Error, Verdict};
 use rustix::process::{Signal, kill_process, test_kill_process};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use test_support::api::wait_until_ready;
 
 use crate::support::ports::base_port;
-use crate::support::{Dev, Process, fixture, incident, log_file, pid, qgate, ready, until};
+use crate::support::{Dev, Process, fixture, incident, log_file, pid, qgate, until};
 
 /// Everything that must be the same after a restart.
 async fn content(dev: &Dev) -> Value {
@@ -431,7 +432,7 @@ async fn the_incidents_are_stopped_and_a_killed_node_comes_back_with_everything(
     let mut serve = qgate();
     serve.arg("serve").arg("--config").arg(&config).stderr(log_file(data.path(), "by-hand.log"));
     let mut by_hand = Process::start(&mut serve);
-    ready(&dev).await;
+    wait_until_ready(&dev.client("/admin_key")).await;
 
     let mut after = content(&dev).await;
     // The new executor may already have added its leaf.

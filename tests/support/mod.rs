@@ -20,7 +20,6 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Command, Output};
-use std::time::Instant;
 
 use client::{Client, Endpoint, Request, Submitted};
 use serde_json::Value;
@@ -117,10 +116,7 @@ pub fn scrape(address: &str) -> String {
 
 /// The value of one series that the metrics port at an address shows.
 pub fn metric(address: &str, series: &str) -> f64 {
-    let text = scrape(address);
-    let start = format!("{series} ");
-    let found = text.lines().find_map(|line| line.strip_prefix(&start));
-    found.unwrap_or_else(|| panic!("no {series} in\n{text}")).parse().expect("a number")
+    test_support::metric_in(&scrape(address), series)
 }
 
 pub fn qgate() -> Command {
@@ -160,13 +156,4 @@ pub fn digits(number: usize, chars: usize) -> String {
         write!(text, "{digest}").expect("memory takes it");
     }
     text
-}
-
-/// Waits until a node says that it is ready.
-pub async fn ready(dev: &Dev) {
-    let client = dev.client("/admin_key");
-    let ends = Instant::now() + DEADLINE;
-    while let Err(error) = client.send(Request::get(&["readyz"]).anonymous()).await {
-        assert!(Instant::now() < ends, "the node is not ready: {error}");
-    }
 }

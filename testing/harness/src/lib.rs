@@ -133,9 +133,7 @@ impl Node {
 
     /// The value of one series of its metrics.
     pub async fn metric(&self, series: &str) -> f64 {
-        let (text, start) = (self.metrics().await, format!("{series} "));
-        let found = text.lines().find_map(|line| line.strip_prefix(&start));
-        found.unwrap_or_else(|| panic!("no {series} in\n{text}")).parse().expect("a number")
+        test_support::metric_in(&self.metrics().await, series)
     }
 }
 

@@ -171,7 +171,7 @@ pub async fn eventually<T, F: Future<Output = Option<T>>>(
     }
 }
 
-async fn wait_until_ready(client: &Client) {
+pub async fn wait_until_ready(client: &Client) {
     eventually("the node is ready", || async {
         client.send(Request::get(&["readyz"]).anonymous()).await.ok()
     })

@@ -84,6 +84,13 @@ pub fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
     }
 }
 
+/// The value of one series in the text of a metrics port.
+pub fn metric_in(text: &str, series: &str) -> f64 {
+    let start = format!("{series} ");
+    let found = text.lines().find_map(|line| line.strip_prefix(&start));
+    found.unwrap_or_else(|| panic!("no {series} in\n{text}")).parse().expect("a number")
+}
+
 pub fn fixture(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fixtures/incident").join(name)
 }

@@ -14,10 +14,11 @@ use load::{Answered, Clients, Progress, Story};
 use rustix::process::{Signal, kill_process, test_kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
+use test_support::api::wait_until_ready;
 
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
-use crate::support::{Dev, Process, client_settings, fixture, log_file, pid, qgate, ready, until};
+use crate::support::{Dev, Process, client_settings, fixture, log_file, pid, qgate, until};
 
 /// How often the node is killed.
 const KILLS: usize = 6;
@@ -204,7 +205,7 @@ async fn answered_writes_survive_kill_9_and_no_key_counts_twice() {
         let mut serve = qgate();
         serve.args(["serve", "--config", dev.text("/nodes/0/config")]).stderr(log);
         node = Node::ByHand(Process::start(&mut serve));
-        ready(&dev).await;
+        wait_until_ready(&dev.client("/admin_key")).await;
     }
     progress.stop.store(true, Ordering::SeqCst);
     let mut answered = Vec::new();
