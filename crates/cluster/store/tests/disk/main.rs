@@ -9,5 +9,6 @@ mod damage;
 mod encrypted;
 mod erasure;
 mod log;
+mod metrics;
 mod state;
 mod views;

@@ -1,9 +1,6 @@
 //! Nodes under stress, each with its own fault: a disk that is slow, hangs or is full, a stalled
 //! link, a profile that does not fit. The others continue.
 
-mod common;
-mod small_disk;
-
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -12,12 +9,9 @@ use std::time::{Duration, Instant};
 use cluster_keys::join_token;
 use cluster_keys::seal::DataKey;
 use cluster_log::{Consistency, Log, ProposeError, Reach, Status, Warning};
-use common::cluster::LONG;
-use common::{bootstrap, create_large_namespace, create_namespace};
 use futures::future::join_all;
 use replica::raft::NodeAddress;
 use replica::{Begin, Config, DiskLimits, JoinPlan, Profile, Replica, StartError};
-use small_disk::SmallDisk;
 use store::log::BeforeSync;
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -25,6 +19,10 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 use types::limits::REPLICATION_HELD_BYTES_MAX;
 use types::{LogIndex, LogTime, NodeId};
+
+use crate::common::cluster::LONG;
+use crate::common::{self, bootstrap, create_large_namespace, create_namespace};
+use crate::small_disk::SmallDisk;
 
 /// A disk that is full, without stopping the node.
 const FULL: DiskLimits = DiskLimits {

@@ -1,13 +1,12 @@
 //! Metrics of the stores: exact where they count, present where the database estimates.
 
-mod common;
-
 use std::sync::mpsc;
 
-use common::write;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use store::log::{LogOptions, LogStore, MetaKind};
 use store::state::StateStore;
+
+use crate::common::write;
 
 /// The value of one series, named as it is printed.
 #[track_caller]

@@ -1,12 +1,11 @@
 //! A node's metrics of its consensus: batches, applied runs, and log positions.
 
-mod common;
-
 use cluster_log::{Consistency, Log as _};
-use common::{bootstrap, config, create_namespace, propose, start};
 use futures::future::join_all;
 use metrics_exporter_prometheus::PrometheusBuilder;
 use types::LogIndex;
+
+use crate::common::{bootstrap, config, create_namespace, propose, start};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_counts_what_it_proposes_and_applies() {
