@@ -60,7 +60,7 @@ class Server(ThreadingHTTPServer):
 
     request_queue_size = 128
 
-    def __init__(self, answer, tls=None, poll_seconds=0.01):
+    def __init__(self, answer, tls=None):
         super().__init__(("127.0.0.1", 0), Request)
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
@@ -70,7 +70,7 @@ class Server(ThreadingHTTPServer):
         self.closed = threading.Event()
         self.connections = set()
         self.most_connections = 0
-        threading.Thread(target=self.serve_forever, args=(poll_seconds,), daemon=True).start()
+        threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
 
     def __exit__(self, *error):
         self.closed.set()

@@ -5,12 +5,12 @@ import itertools
 import json
 import os
 import socket
-import time
 from contextlib import ExitStack, closing
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
-from support import DEADLINE, ROOT, Request, Server, background, http_answer
+from clock import simulated
+from support import DEADLINE, ROOT, Request, Server, http_answer
 
 import quorum_gate as qg
 
@@ -28,9 +28,9 @@ NO_QUORUM = http_answer(503, {"error": "no_quorum"}, "Retry-After: 1\r\n")
 class StandIns:
     """The nodes of one scenario."""
 
-    def __init__(self, states, stack):
+    def __init__(self, states, clock, stack):
         self.states, self.asked, self.probed = states, [], set()
-        self.elected_at = time.monotonic() + ELECTION_SECONDS
+        self.clock = clock
         self.urls = [self.start(number, stack) for number in range(len(states))]
 
     def start(self, number, stack):
@@ -40,27 +40,28 @@ class StandIns:
             if self.states[number] == "closed":
                 return f"http://127.0.0.1:{port.getsockname()[1]}"
             port.listen()
+            self.clock.deaf_addresses.add(port.getsockname())
             return f"https://127.0.0.1:{port.getsockname()[1]}"
-        # Dozens of these run at once, and frequent polling would delay the calls.
-        server = stack.enter_context(Server(None, poll_seconds=0.5))
+        server = stack.enter_context(Server(None))
         server.RequestHandlerClass = type("Node", (Handler,), {"nodes": self, "number": number})
         return server.url
 
 
 class Handler(Request):
+    sent_bytes = 0
+
     def do_GET(self):
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
         self.close_connection = True
         is_probe = self.path == "/readyz" and "Authorization" not in self.headers
         (self.nodes.probed.add if is_probe else self.nodes.asked.append)(self.number)
-        state = self.nodes.states[self.number]
+        state, clock = self.nodes.states[self.number], self.nodes.clock
         if state == "electing" and not is_probe:
-            left = self.nodes.elected_at - time.monotonic()
-            self.server.closed.wait(min(LEADER_WAIT_SECONDS, left))
+            clock.keep(self, min(LEADER_WAIT_SECONDS, ELECTION_SECONDS - clock.now))
         if state == "electing":
-            state = "up" if time.monotonic() >= self.nodes.elected_at else "no_quorum"
+            state = "up" if clock.now >= ELECTION_SECONDS else "no_quorum"
         if state == "silent":
-            self.server.closed.wait()
+            clock.keep(self)
         elif state == "no_quorum":
             self.send(NO_QUORUM)
         elif state == "bad_gateway":
@@ -73,31 +74,41 @@ class Handler(Request):
     do_POST = do_GET
 
     def send(self, answer):
-        self.wfile.write(answer.replace(b"\r\n", b"\r\nConnection: close\r\n", 1))
+        closing_answer = answer.replace(b"\r\n", b"\r\nConnection: close\r\n", 1)
+        self.sent_bytes += self.wfile.write(closing_answer)
 
     def serve(self):
         if self.command == "POST":
-            self.server.closed.wait(LATENCY_SECONDS)
+            self.nodes.clock.keep(self, LATENCY_SECONDS)
             intent = {"intentId": f"int_{self.number}", "phase": "allowed", "revision": 1}
             return self.send(http_answer(200, intent))
         self.send(b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n")
         for sequence in itertools.count(int(parse_qs(urlsplit(self.path).query)["after"][0]) + 1):
-            if self.server.closed.wait(LATENCY_SECONDS) or self.nodes.states[self.number] != "up":
+            self.nodes.clock.keep(self, LATENCY_SECONDS)
+            if self.server.closed.is_set() or self.nodes.states[self.number] != "up":
                 return
             entry = json.dumps({"sequence": sequence, "node": self.number})
-            self.wfile.write(f"id: {sequence}\ndata: {entry}\n\n".encode())
+            self.send(f"id: {sequence}\ndata: {entry}\n\n".encode())
 
 
-def play(scenario, kind):
+@pytest.fixture
+def clock(monkeypatch):
+    with simulated(monkeypatch) as clock:
+        yield clock
+
+
+@pytest.mark.parametrize("kind", [qg.Gate, qg.AsyncGate])
+@pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda scenario: scenario["name"])
+def test_scenario(clock, scenario, kind):
     with ExitStack() as stack:
-        nodes = StandIns(scenario["nodes"], stack)
+        nodes = StandIns(scenario["nodes"], clock, stack)
         options = {"timeout": scenario["timeout"]} if "timeout" in scenario else {}
         call = caller(kind(nodes.urls, "key", **options), scenario.get("stream"), stack)
         for step in scenario["steps"]:
             nodes.states = step.get("nodes", nodes.states)
-            ends = time.monotonic() + DEADLINE
+            ends = clock.now + DEADLINE
             while not play_call(step, nodes, call):
-                assert time.monotonic() < ends, step
+                assert clock.now < ends, step
 
 
 def caller(gate, is_stream, stack):
@@ -132,22 +143,9 @@ def play_call(step, nodes, call):
     return node == step.get("returns_to", node) and (is_probed or "probes" not in step)
 
 
-@pytest.fixture(scope="module")
-def plays():
-    """The scenarios mostly wait, so they all run at once."""
-    pairs = itertools.product(SCENARIOS, (qg.Gate, qg.AsyncGate))
-    return {(scenario["name"], kind): background(play, scenario, kind) for scenario, kind in pairs}
-
-
-@pytest.mark.parametrize("kind", [qg.Gate, qg.AsyncGate])
-@pytest.mark.parametrize("name", [scenario["name"] for scenario in SCENARIOS])
-def test_scenario(plays, name, kind):
-    plays[name, kind].result(2 * DEADLINE)
-
-
-def test_a_gate_that_is_not_running_causes_one_warning(caplog):
+def test_a_gate_that_is_not_running_causes_one_warning(clock, caplog):
     with ExitStack() as stack, pytest.raises(qg.Unavailable):
-        [url] = StandIns(["closed"], stack).urls
+        [url] = StandIns(["closed"], clock, stack).urls
         qg.Gate(url, "key", timeout=2).submit("notes", {})
     warnings = [message for message in caplog.messages if url in message]
     assert warnings == [f"The gate is unavailable ({url}: connection refused). Retrying."]

@@ -6,8 +6,8 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import net from "node:net";
 import { describe, test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { Gate, Unavailable } from "quorum-gate-sdk";
+import { Clock } from "./clock.js";
 
 const SCENARIOS = JSON.parse(
   readFileSync(new URL("../../contract/failover.json", import.meta.url)),
@@ -17,15 +17,14 @@ const LATENCY_MS = 50;
 const LEADER_WAIT_MS = 4_500;
 const ELECTION_MS = 30_000;
 
-/** The nodes of one scenario. */
+/** The nodes of one scenario, and their clock. */
 async function startStandIns(t, states) {
-  const electedAt = performance.now() + ELECTION_MS;
-  const nodes = { states, electedAt, asked: [], probed: new Set() };
+  const nodes = { states, clock: new Clock(t), asked: [], probed: new Set() };
   const start = async (state, number) => {
     const isHttp = state !== "no_handshake";
     const server = isHttp
-      ? createServer((request, response) => answer(nodes, number, request, response))
-      : net.createServer((socket) => socket.resume().on("error", () => {}));
+      ? createServer({ requestTimeout: 0 }, (...exchange) => answer(nodes, number, ...exchange))
+      : net.createServer((socket) => nodes.clock.keep(socket.resume().on("error", () => {})));
     await once(server.listen(0, "127.0.0.1"), "listening");
     const url = `${isHttp ? "http" : "https"}://127.0.0.1:${server.address().port}`;
     if (state === "closed") server.close();
@@ -37,16 +36,17 @@ async function startStandIns(t, states) {
 
 async function answer(nodes, number, request, response) {
   const send = (status, body, headers) => response.writeHead(status, headers).end(body);
+  const delay = (ms) => nodes.clock.keep(request.socket, ms);
   const isProbe = request.url === "/readyz" && !request.headers.authorization;
   if (isProbe) nodes.probed.add(number);
   else nodes.asked.push(number);
   let state = nodes.states[number];
   if (state === "electing") {
-    const leftMs = nodes.electedAt - performance.now();
-    if (!isProbe && leftMs > 0) await delay(Math.min(LEADER_WAIT_MS, leftMs), null, { ref: false });
-    state = performance.now() >= nodes.electedAt ? "up" : "no_quorum";
+    const leftMs = ELECTION_MS - performance.now();
+    if (!isProbe && leftMs > 0) await delay(Math.min(LEADER_WAIT_MS, leftMs));
+    state = performance.now() >= ELECTION_MS ? "up" : "no_quorum";
   }
-  if (state === "silent") return;
+  if (state === "silent") return nodes.clock.keep(request.socket);
   if (state === "hangs_up") return request.socket.destroy();
   if (state === "no_quorum") return send(503, '{"error":"no_quorum"}', { "retry-after": "1" });
   if (state === "bad_gateway") return send(502, "<html>");
@@ -82,7 +82,8 @@ function caller(t, gate, isStream) {
 async function playCall(step, nodes, call) {
   nodes.asked = [];
   const isProbed = nodes.probed.has(step.probes);
-  const node = await call().catch((error) => assert.ok(error instanceof Unavailable, error));
+  const calling = nodes.clock.run(call());
+  const node = await calling.catch((error) => assert.ok(error instanceof Unavailable, error));
   assert.equal(node === undefined, step.fails ?? false);
   assert.equal(node, step.answered_by ?? node);
   assert.deepEqual(nodes.asked, step.asked ?? nodes.asked);
@@ -102,32 +103,16 @@ async function play(t, scenario) {
   }
 }
 
-// The scenarios mostly wait, so they all run at once.
-describe("failover", { concurrency: true }, () => {
-  for (const scenario of SCENARIOS) {
-    test(scenario.name, async (t) => {
-      // A busy machine can use up a short timeout, so such a scenario begins again with a new
-      // client. One that gives a silent node all of its time fails every play.
-      const needsTime = scenario.timeout && !scenario.steps.some((step) => step.fails);
-      const ends = performance.now() + (needsTime ? DEADLINE_MS : 0);
-      for (;;) {
-        try {
-          return await play(t, scenario);
-        } catch (error) {
-          if (performance.now() >= ends) throw error;
-        }
-      }
-    });
-  }
+describe("failover", () => {
+  for (const scenario of SCENARIOS) test(scenario.name, (t) => play(t, scenario));
 
   test("a gate that is not running causes one warning", async (t) => {
-    const [{ urls }, warnings] = [await startStandIns(t, ["closed"]), []];
+    const [{ urls, clock }, warnings] = [await startStandIns(t, ["closed"]), []];
     const logger = { warn: (message) => warnings.push(message) };
     const gate = new Gate({ endpoint: urls, apiKey: "key", timeoutMs: 2000, logger });
-    const fail = () => assert.rejects(gate.submit("notes", {}), Unavailable);
-    // On a busy machine, a call can run out of time before its first retry.
-    const ends = performance.now() + DEADLINE_MS;
-    while (warnings.length === 0 && performance.now() < ends) await fail();
+    const fail = () => assert.rejects(clock.run(gate.submit("notes", {})), Unavailable);
+    await fail();
+    assert.equal(warnings.length, 1);
     await fail();
     assert.equal(warnings.length, 1);
     assert.match(warnings[0], /^The gate is unavailable \(http.*ECONNREFUSED.*\)\. Retrying\.$/);
