@@ -37,6 +37,8 @@ class Form:
     digests: Mapping[str, str]
     is_unscoped: bool = field(default=False, compare=False)
     """Whether it is the form of the call before the program stated a scope."""
+    is_unrecognised: bool = field(default=False, compare=False)
+    """Whether its digests are of another origin, or were made with another API key."""
 
     def agrees_with(self, own: Form, any_owner: bool = False) -> bool:
         """Whether no digest says that this is another call than `own`."""
@@ -124,14 +126,22 @@ def may_miss_join(call: Call) -> bool:
     return call.join is not False and not call.has_own_key and may_differ
 
 
-async def first_form(api: Api, call: Call, twins: Sequence[Intent] | None) -> Form:
-    """The form of the open call that this one repeats, else the call's own."""
-    own, repeated = own_form(api, call), repeated_phases(call)
-    phases = _OPEN_PHASES if may_miss_join(call) else repeated
+async def first_form(
+    api: Api, call: Call, twins: Sequence[Intent] | None
+) -> tuple[Form, list[Call]]:
+    """The form of the open call that this one repeats, else the call's own.
+
+    With its own comes the call with the generated values of each unrecognised, equal call in doubt.
+    """
+    own, repeated, may_miss = own_form(api, call), repeated_phases(call), may_miss_join(call)
+    phases = _OPEN_PHASES if may_miss else repeated
     if not phases:
-        return own
-    unscoped = []
-    async for intent, form in _matches(api, call, phases, twins):
+        return own, []
+    unscoped, doubts = [], []
+    async for intent, form in _matches(api, call, phases, twins, may_miss and bool(repeated)):
+        if form.is_unrecognised:
+            doubts.append(changed(call, arguments=form.payload))
+            continue
         is_equal, agrees = same(form.payload, own.payload), form.agrees_with(own)
         is_foreign = form.is_unscoped and call.has_scope
         may_be_other = is_equal and (is_foreign or not agrees)
@@ -146,21 +156,14 @@ async def first_form(api: Api, call: Call, twins: Sequence[Intent] | None) -> Fo
             # What policy allowed at once is about to be written by its own caller.
             is_repeat = agrees and (is_equal or (intent.was_held and intent.phase in repeated))
         if is_repeat and not is_foreign:
-            return form
+            return form, []
         if is_repeat and intent.phase in _OPEN_PHASES:
             unscoped.append(intent)
     if unscoped and unscoped[-1].phase == "in_doubt":
         raise unscoped[-1].explain(InDoubt, "an equal call without a scope has no outcome")
     if unscoped:
         raise scope_was_added(call, unscoped[-1])
-    return own
-
-
-async def like_doubts(api: Api, call: Call) -> AsyncIterator[Call]:
-    """The call with the generated values of each equal call in doubt, whatever its digests."""
-    if may_miss_join(call) and repeated_phases(call):
-        async for _, form in _matches(api, call, ["in_doubt"], any_origin=True):
-            yield changed(call, arguments=form.payload)
+    return own, doubts
 
 
 async def other_forms(api: Api, call: Call) -> AsyncIterator[Form]:
@@ -269,7 +272,7 @@ async def _matches(
     call: Call,
     phases: Sequence[str | None],
     twins: Sequence[Intent] | None = None,
-    any_origin: bool = False,
+    any_doubt: bool = False,
 ) -> AsyncIterator[tuple[Intent, Form]]:
     """The intents of the call, and those that it may have had before it stated a scope."""
     secret, unscoped = api.transport.settings.api_key, unscoped_calls(call)
@@ -286,10 +289,11 @@ async def _matches(
         return call.has_own_key or "twin" in digests
 
     def fits(digests: Mapping[str, str]) -> bool:
-        return any_origin or main_digest(digests, "origin") in origins or is_inferred(digests)
+        return main_digest(digests, "origin") in origins or is_inferred(digests)
 
     for phase in phases:
-        async for row in api.twins.marked(call.resource, call.action, fits, phase, twins):
+        takes = (lambda _: True) if any_doubt and phase == "in_doubt" else fits
+        async for row in api.twins.marked(call.resource, call.action, takes, phase, twins):
             intent = await api.intent(row.id)
             metadata, submitted = intent.raw.get("metadata"), await submitted_payload(api, intent)
             payload = with_values_of(submitted, call.arguments, call.origin.generated)
@@ -298,7 +302,7 @@ async def _matches(
             is_own = main_digest(digests, "origin") == own
             is_equal = intent.raw.get("trigger") == call.trigger and same(payload, submitted)
             if is_equal and (is_own or same(stated, call.metadata or {})):
-                yield intent, Form(payload, digests, is_unscoped=not is_own)
+                yield intent, Form(payload, digests, not is_own, is_unrecognised=not fits(digests))
 
 
 async def submitted_payload(api: Api, intent: Intent) -> Any:

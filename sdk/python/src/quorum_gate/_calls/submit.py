@@ -29,7 +29,6 @@ from .earlier import (
     first_form,
     is_marked,
     lasting_digest,
-    like_doubts,
     may_miss_join,
     other_forms,
     own_form,
@@ -127,21 +126,24 @@ class _Submit:
         return cls(api, call, sent, claim, headers, call.asked_key_lifetime)
 
     async def in_any_form(self) -> Submitted:
-        api, call, twins = self.api, self.call, None
-        # With generated defaults, a repeat has another payload and so is no twin.
-        if may_miss_join(call) and not repeated_phases(call):
+        api, call, form, twins = self.api, self.call, None, None
+        candidates = [call] if may_miss_join(call) else []
+        # With generated defaults, a repeat is a twin only once it has the values of the first call.
+        if repeated_phases(call):
+            form, candidates = await first_form(api, call, None)
+        # The gate joins a candidate to its own intent, and refuses any other as a twin.
+        for candidate in candidates:
             try:
-                return await self._unless_twins(own_form(api, call))
+                return await self._with_digest_of(candidate)._unless_twins(own_form(api, candidate))
             except KeyReused:
-                pass
+                break
             except Refused as error:
                 if error.code != "twins_open":
                     raise
-                twins = await api.twins.named_by(error)
+                twins = await api.twins.named_by(error) if candidate is call else None
                 await self._refuse_doubt_of_other_key(error.body)
-        form = await first_form(api, call, twins)
-        if form.payload is call.arguments and (doubt := await self._doubt_of_other_key()):
-            return doubt
+        if form is None:
+            form, _ = await first_form(api, call, twins)
         try:
             return await self._after_search(form, twins)
         except KeyReused:
@@ -150,19 +152,10 @@ class _Submit:
                     return await self._after_search(form, None)
             raise
 
-    async def _doubt_of_other_key(self) -> Submitted | None:
-        """Asks the gate, which joins the call to its own doubt, and refuses any other as a twin."""
-        async for call in like_doubts(self.api, self.call):
-            headers = {**self.headers, "Gate-Call-Metadata": lasting_digest(call)}
-            try:
-                return await replace(self, headers=headers)._unless_twins(own_form(self.api, call))
-            except KeyReused:
-                break
-            except Refused as error:
-                if error.code != "twins_open":
-                    raise
-                await self._refuse_doubt_of_other_key(error.body)
-        return None
+    def _with_digest_of(self, call: Call) -> _Submit:
+        if call is self.call:
+            return self
+        return replace(self, headers={**self.headers, "Gate-Call-Metadata": lasting_digest(call)})
 
     async def _unless_twins(self, form: Form) -> Submitted:
         found = await self._send_once_indexed(form)
