@@ -161,13 +161,14 @@ pub async fn eventually<T, F: Future<Output = Option<T>>>(
     what: &str,
     mut look: impl FnMut() -> F,
 ) -> T {
-    let ends = Instant::now() + DEADLINE;
+    let began = Instant::now();
     loop {
         if let Some(found) = look().await {
             return found;
         }
-        assert!(Instant::now() < ends, "{what}: not within {DEADLINE:?}");
-        tokio::time::sleep(LOOK_EVERY).await;
+        assert!(began.elapsed() < DEADLINE, "{what}: not within {DEADLINE:?}");
+        // A long wait looks less often, or its requests would be most of the test's work.
+        tokio::time::sleep((began.elapsed() / 10).clamp(LOOK_EVERY, 10 * LOOK_EVERY)).await;
     }
 }
 

@@ -1,7 +1,7 @@
 //! Each thing that the gate needs is taken away at each stage of an intent, until the gate has used
 //! up the retries of one attempt. Then it comes back, and the target is compared.
 //!
-//! Every case has a destination of its own, so all of them run side by side on one node.
+//! Every case has a destination of its own, so several of them run side by side on one node.
 
 use std::fs;
 use std::path::PathBuf;
@@ -18,8 +18,11 @@ use test_support::effects::mails;
 use test_support::link::Link;
 use test_support::postgres::Postgres;
 use tokio::net::TcpListener;
-use tokio::sync::mpsc;
+use tokio::sync::{Semaphore, mpsc};
 use tokio::time::timeout;
+
+/// With more, a busy machine lets the connections of the others time out.
+static RUNNING: Semaphore = Semaphore::const_new(13);
 
 const PASSWORD: &str = "the-password";
 const ITEMS: [&str; 3] = ["1", "2", "3"];
@@ -226,6 +229,7 @@ impl Case {
     }
 
     async fn run(mut self, stage: Stage) -> String {
+        let _turn = RUNNING.acquire().await.unwrap();
         // Nobody can approve an intent while its look-up is retried.
         let stage = match (stage, self.need) {
             (Stage::Submit, Need::Lookup) => Stage::Preview,
