@@ -59,10 +59,18 @@ SUBMAKE_FLAGS := --no-print-directory --keep-going --assume-old=build
 
 .PHONY: check test test-rust test-crashes build-tests
 .PHONY: computing-tests side-by-side beside-suites light-tests cluster-tests
-# None of these programs links RocksDB. The filter leaves out the tests that start PostgreSQL.
+# `make check` leaves out the tests that start PostgreSQL, and those of large or generated inputs.
+SLOWER_TESTS := \
+	test(/^effects::(channels|dependencies|previews|restoring|rollbacks|statements|statement_values)::/) \
+	| test(/^(shapes|indentation|reference|long_lists|bounds)::/) & package(policy-compiler) \
+	| test(/^(archived|archiver|admin::trials|audit::(proofs|search)|statistics::periods)::/) \
+	| test(/^intents::(batch_pipeline|dense|pages|removals|simulations)::/) \
+	| test(/^(execution::cost|people::races|rules::model)::/)
+
+# None of these programs links RocksDB.
 check: tools-test-rust ## test the ledger, policy and the server in memory; run this first after an edit
-	@$(STAGE) check $(RUST_TESTS) --test suite --test guarantees --test api --test node --filterset \
-		'not test(/^effects::(dependencies|previews|restoring|rollbacks|statements|statement_values)::/)'
+	@$(STAGE) check $(RUST_TESTS) --test suite --test guarantees --test api --test node \
+		--filterset 'not ($(SLOWER_TESTS))'
 
 test: tools-test build build-tests ## test every feature once; LONG=1 adds the other process tests and suites, and crash points
 	@$(MAKE) $(SUBMAKE_FLAGS) --jobs=1 computing-tests $(if $(LONG),test-crashes) side-by-side cluster-tests
