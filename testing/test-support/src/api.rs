@@ -124,9 +124,12 @@ impl Api {
             let request = Request::get(&["v1", "intents", id]);
             let request = request.query("wait", seconds).query("until", "done").patience(LOOK);
             let body = self.agent.send(request).await.unwrap().body;
+            // Only an intent that has ended waits for nothing.
+            let may_change = body["waiting_for"].is_object();
+            assert!(may_change || body["phase"] == phase, "{id} never becomes {phase}: {body}");
             (body["phase"] == phase).then_some(body)
         };
-        eventually(&format!("{id} is {phase}"), look).await
+        eventually(&format!("{id} becomes {phase}"), look).await
     }
 
     /// The events of one kind in an intent's audit trail, once there are some.
