@@ -151,7 +151,8 @@ impl Sample {
     /// Waits until a node's status has a warning with this text, and returns its message.
     pub(crate) async fn warning(&self, node: u64, code: &str, text: &str) -> String {
         eventually(&format!("the status has {code}: {text}"), || async {
-            let status = self.status(node).await;
+            // The node may not listen yet.
+            let status = self.admin(&[node]).get(&["v1", "cluster"]).await.ok()?.body;
             let all = status["warnings"].as_array()?.iter().filter(|one| one["code"] == code);
             all.filter_map(|one| one["message"].as_str())
                 .find(|one| one.contains(text))
