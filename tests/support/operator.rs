@@ -92,7 +92,8 @@ pub async fn wipe(cluster: &mut Cluster, node: u64) {
     cluster.start_again(node);
     let (code, log) = cluster.ended(node);
     assert_eq!(code, Some(1), "{log}");
-    assert!(log.contains("joins under a new id"), "{log}");
+    // The node that created the cluster refuses by itself, in other words.
+    assert!(log.contains("under a new id"), "{log}");
     assert_eq!(cluster.leader().await, leader, "the leader is not disturbed");
 }
 
